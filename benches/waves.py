@@ -73,7 +73,7 @@ def random_text(words: int) -> str:
 
 def send_marker(cluster: Cluster, peers: Peers) -> str:
     """Sends a small wave and returns its text. Once that is listed, the detector has read all earlier posts."""
-    text = random_text(8)
+    text = f"{random_text(8)} https://{random_text(1)}.example/"
     mention(cluster, peers, [(f"marker{number}", text) for number in range(5)])
     return f"@reader {text}"
 

@@ -88,3 +88,7 @@ pub const FINAL_CUTOFFS: u16 = limits::VERSION_15;
 pub const CLONING: u16 = limits::VERSION_15;
 /// A deferred activity names its signer and the hosts that it waits for.
 pub const DEFERRED_CONTEXT: u16 = limits::VERSION_15;
+/// A sanction follows from its causes, and the follows of a suspended remote account end as late as possible.
+pub const SANCTION_CAUSES: u16 = limits::VERSION_15;
+/// A wave records whether all its first senders were remote.
+pub const WAVE_ORIGINS: u16 = limits::VERSION_15;

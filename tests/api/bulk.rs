@@ -130,7 +130,8 @@ async fn a_selection_is_suspended_and_restored_with_its_reports() {
         report(&eve, &id(&ann, name));
     }
     let selection = ann.get("/api/gaggle/admin/selection?status=active");
-    assert_eq!(selection["count"], 6);
+    let follows = json!({"following": 4, "remote_following": 4, "followers": 0});
+    assert_eq!(json!([selection["count"], selection["accounts"], selection["follows"]]), json!([6, 5, follows]));
     site.users(["late"]);
     let body = json!({"type": "suspend", "text": "ads", "all": true, "status": "active",
         "max_id": selection["max_id"], "except_ids": [id(&ann, "u3")]});
@@ -142,6 +143,9 @@ async fn a_selection_is_suspended_and_restored_with_its_reports() {
         finished(&ann, &act(&ann, &format!("{path}/undo")));
     }
     assert_eq!([names(&ann, "status=suspended"), open_reports(&ann)], ["u1", "u3 u0 u0"]);
+    eventually("her followers", || {
+        (ann.get("/api/v1/accounts/verify_credentials")["followers_count"] == 3).then_some(())
+    });
     let history = ann.get(&format!("/api/gaggle/admin/log?account_id={}", eve.id));
     assert_eq!(each(&history, "/action"), ["unsuspend_account", "suspend_account"]);
     assert_eq!([&history[1]["by"], &history[1]["detail"]], ["ann", "ads"]);
@@ -167,9 +171,19 @@ async fn an_action_needs_a_role_and_an_explicit_selection() {
         "all=true&display_name=%20",
         "all=true&email=%25",
         "all=true&status=pending",
+        "all=true&origin=local&email=",
+        "all=true&status=active&role_ids[]=",
     ] {
         assert_eq!(ann.ask("POST", &format!("{ACTIONS}?type=suspend&{wrong}"), "").0, 422, "{wrong}");
     }
+    for (origin, name, empty) in
+        [("local", "ip", json!("")), ("remote", "by_domain", json!("")), ("local", "email", json!(null))]
+    {
+        let body = json!({"type": "suspend", "all": true, "origin": origin, name: empty});
+        assert_eq!(ann.ask("POST", ACTIONS, &body.to_string()).0, 422, "{body}");
+    }
+    finished(&ann, &act(&ann, &format!("{ACTIONS}?type=suspend&all=true&email=&by_domain=afar.example")));
+    assert_eq!(names(&ann, "status=suspended"), "u3", "a form may have empty fields beside its filter");
 }
 
 #[tokio::test(flavor = "multi_thread")]

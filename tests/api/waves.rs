@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::site::{OPEN, Site};
+use gaggle_testkit::http::actions::each;
+use gaggle_testkit::http::browser::{self, Browser};
 use gaggle_testkit::http::forms::with_scopes;
 use gaggle_testkit::http::posts::{eventually, post};
 use gaggle_testkit::processes::App;
@@ -50,6 +52,7 @@ async fn a_wave_of_messages_is_held_unread_by_staff_until_it_is_dismissed() {
     assert_eq!(inbox(&ann), [1, 0, 6], "a later post is held as it arrives");
     let id = text(&wave_of(&moe, 6)["id"]);
     assert_eq!([&moe, &ann].map(|user| count(user, "notifications?types[]=admin.wave")), [1, 0]);
+    assert_eq!(moe.get("/api/v1/notifications?types[]=admin.wave")[0]["wave"]["id"], id);
     assert_eq!(with_scopes(&ann, "read+admin:read").ask("GET", WAVES, "").0, 403);
 
     ann.call("POST", "/api/v1/reports", "", &json!({"account_id": senders[1].id, "status_ids": [sent[1]["id"]]}));
@@ -98,4 +101,44 @@ async fn staff_remove_and_restore_each_kind_of_trend() {
         }
         assert_eq!(moe.ask("POST", &format!("{list}/-/reject"), "{}").0, 404);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sender_who_is_left_out_or_has_won_an_appeal_is_spared() {
+    let site = Site::with(&format!("{OPEN}[moderation]\nhold_waves = true"));
+    let (moe, [ann, late, senders @ ..]) =
+        (moderator(&site).await, site.users(["ann", "late", "s1", "s2", "s3", "s4"]));
+    let mut eve = Browser::at(&site.gateway());
+    eve.sign_up("eve", json!({})).ok();
+    browser::post(&mut eve, json!({"status": format!("@ann {SPAM} https://eve.example/")}));
+    senders.iter().for_each(|sender| drop(spam(sender, "public")));
+    let id = text(&wave_of(&moe, 5)["id"]);
+    moe.call("PUT", &format!("{WAVES}/{id}/left_out/{}", senders[3].id), "", &json!({}));
+    let listed = moe.get(&format!("{WAVES}/{id}/senders"));
+    assert_eq!(each(&listed, "/acct"), ["s4", "s3", "s2", "s1", "eve"]);
+    assert!(listed[0]["left_out"] == true && text(&listed[0]["text"]).ends_with("https://s4.example/"));
+    assert_eq!(inbox(&ann), [1, 0, 4]);
+
+    site.gaggle(&["wave", "suspend", &id, "--json"]).await.json();
+    let strike = text(&eve.get("/api/gaggle/standing").ok()["strikes"][0]["id"]);
+    eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "I only asked"})).ok();
+    act(&moe, &format!("/api/gaggle/admin/appeals/{strike}/approve"));
+    spam(&late, "public");
+    wave_of(&moe, 5);
+    site.gaggle(&["wave", "suspend", &id, "--json"]).await.json();
+    assert_eq!(each(&moe.get("/api/v2/admin/accounts?status=suspended"), "/username"), ["s3", "s2", "s1", "late"]);
+}
+
+#[test]
+fn a_dismissed_request_stays_away_when_a_later_one_is_accepted() {
+    let site = Site::start();
+    let [ann, eve] = site.users(["ann", "eve"]);
+    ann.call("PATCH", "/api/v2/notifications/policy", "", &json!({"for_not_following": "filter"}));
+    let [_, apology] = [("@ann you fool", "dismiss"), ("@ann sorry", "accept")].map(|(words, decision)| {
+        let sent = eve.post(words);
+        let request = text(&ann.get("/api/v1/notifications/requests")[0]["id"]);
+        act(&ann, &format!("/api/v1/notifications/requests/{request}/{decision}"));
+        text(&sent["id"])
+    });
+    assert_eq!(each(&ann.get("/api/v1/notifications"), "/status/id"), [apology]);
 }

@@ -104,8 +104,11 @@ impl Seen {
     /// `held` is the version vector of the responding host.
     pub(super) fn note_written(&mut self, Ask { key, body, terms }: &Ask, response: &Response, held: &VersionVector) {
         // A checkpoint describes its own host, and would crowd out the writes of users. A job repeats its own steps.
-        let is_repeatable =
-            !body.is_import() && !matches!(body.action(), Some(Action::CheckpointInbox(_) | Action::AdvanceBulk(_)));
+        let is_repeatable = !body.is_import()
+            && !matches!(
+                body.action(),
+                Some(Action::CheckpointInbox(_) | Action::AdvanceBulk(_) | Action::EndFollows(..))
+            );
         let (key, id) = (*key, body.write_id().filter(|_| is_repeatable));
         let Some((id, written)) = id.zip(response.written()) else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));

@@ -12,6 +12,7 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::admin::Event;
 use gaggle_protocol::model::users::bulk::{ACCOUNTS_MAX, BulkAction, BulkOrder, BulkUndo, PART_ACCOUNTS, part_key};
+use gaggle_protocol::model::users::sanction::FollowCounts;
 use gaggle_protocol::reads;
 
 /// The parts of a list in one request, with ample space for their encoding.
@@ -39,6 +40,21 @@ impl Client {
         let event = Event { by: order.by, ..Event::new(&format!("{}s", order.measure.event())).detail(detail) };
         let op = Operation::set(Collection::BulkAction, RecordKey::Id(id), Value::of(&BulkAction { order, total }));
         self.moderate(vec![event], vec![op]).await.map(drop)
+    }
+
+    /// The follows that a suspension of these accounts would cut; `None` in an older cluster.
+    pub async fn count_follows(&self, accounts: &[UserId]) -> Result<Option<FollowCounts>, ClientError> {
+        let mut sum = FollowCounts::default();
+        for part in accounts.chunks(PARTS_AT_ONCE * to_usize(PART_ACCOUNTS)) {
+            let counts = match self.read(reads::standing::follow_counts(part.to_vec())).await {
+                Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => return Ok(None),
+                counts => counts?,
+            };
+            sum.following += counts.following;
+            sum.remote_following += counts.remote_following;
+            sum.followers += counts.followers;
+        }
+        Ok(Some(sum))
     }
 
     /// Stores the decision to undo an action, which need not be finished.

@@ -139,4 +139,4 @@ pub mod admin_model {
     pub use gaggle_protocol::model::users::{metrics::*, selection::*};
 }
 #[doc(hidden)]
-pub use gaggle_protocol::model::users::{standing, strike};
+pub use gaggle_protocol::model::users::{sanction, standing, strike};

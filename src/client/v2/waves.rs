@@ -4,16 +4,17 @@ use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::admin::Event;
 use gaggle_protocol::model::users::bulk::{BulkOrder, Measure};
-use gaggle_protocol::model::users::wave::{Case, State, subject};
+use gaggle_protocol::model::users::wave::{Case, State, exception, subject};
 use gaggle_protocol::reads;
 
 /// The reason that suspended users read.
-const REASON: &str = "Spam: several new accounts sent nearly the same post.";
+const REASON: &str = "Spam: this account took part in a wave of unsolicited posts.";
 
 #[doc(hidden)]
 impl Client {
@@ -35,6 +36,22 @@ impl Client {
             self.undo_bulk(*id, by).await?;
         }
         Ok(case.suspensions.clone())
+    }
+
+    /// Leaves a sender out of a case, or with [`Value::Off`] includes it again. That lifts no suspension.
+    pub async fn leave_out(
+        &self,
+        case: &Case,
+        sender: UserId,
+        value: Value,
+        by: Option<UserId>,
+    ) -> Result<(), ClientError> {
+        // An older primary would ignore the record.
+        self.read(reads::waves::sender_page(case.id, Some(Hlc::ZERO))).await?;
+        let name = if value == Value::On { "exclude_from_wave" } else { "include_in_wave" };
+        let event = Event { by, ..Event::new(name).account(sender).detail(case.id.0.to_string()) };
+        let op = Operation::set(Collection::WaveDismissal, RecordKey::Id(exception(case.id, sender)), value);
+        self.moderate(vec![event], vec![op]).await.map(drop)
     }
 
     /// Records that a case is not spam. A moderator's own client may do this too.

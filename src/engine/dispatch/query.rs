@@ -96,8 +96,9 @@ impl QueryRequest {
     }
 
     fn evaluate_standing(&self, view: View<'_>, user: UserId, query: &StandingQuery) -> Result<QueryResponse, Refusal> {
-        let since =
-            if matches!(query, StandingQuery::Locked(_)) { capability::SUSPENSION_LOCKS } else { capability::STANDING };
+        let is_new =
+            matches!(query, StandingQuery::Locked(_) | StandingQuery::Causes(_) | StandingQuery::FollowCounts(_));
+        let since = if is_new { capability::SANCTION_CAUSES } else { capability::STANDING };
         if meta::version(view.rows) < since {
             return Err(needs_upgrade());
         }

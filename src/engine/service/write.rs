@@ -5,6 +5,7 @@ mod command;
 mod dates;
 mod inbox;
 mod key_expiry;
+mod rejections;
 mod remote_expiry;
 mod restoration;
 
@@ -29,7 +30,7 @@ use crate::social::federation::{accounts, merges, orphans};
 use crate::social::implied::Implied;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
-use crate::social::{repair_notices, revealed_posts};
+use crate::social::{repair_notices, revealed_posts, sanctions};
 use crate::wire::v1::write::WriteOp;
 use crate::wire::v1_entry::Entry;
 use gaggle_base::convert::to_usize;
@@ -279,6 +280,7 @@ impl Writer<'_> {
         accounts::restore(&mut self.commit);
         orphans::after_merge(&mut self.commit, &mut gained.conflicts);
         merges::after(&mut self.commit, &held, &gained.conflicts);
+        sanctions::settle::after_merge(&mut self.commit, &held, &gained.conflicts);
         outcome
     }
 
@@ -325,6 +327,7 @@ impl Writer<'_> {
                     entry.hlc = self.commit.meta().hlc.tick_at(self.commit.stamp, entry.id.origin);
                 }
                 let entry = self.commit.create(*entry)?;
+                sanctions::settle::after_request(&mut self.commit, &entry.payload)?;
                 Ok(admission::accepted(&self.commit.rows, &entry, caller))
             }
         }

@@ -5,10 +5,11 @@
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
 
+use crate::replica::payload::Payload as _;
 use crate::replica::{request_age, rows};
 use crate::social::auth::browsers;
 use crate::social::context::Context;
-use crate::social::federation::{accounts, outbox, reach};
+use crate::social::federation::{accounts, outbox, reach, rejections};
 use crate::social::notifications::site;
 use crate::social::posts::exclusion_tree;
 use crate::social::tables::schema::Entry;
@@ -67,18 +68,6 @@ pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         {
             (*user, of_records(vec![graph::removal(cx.user)]))
         }
-        (
-            _,
-            Payload::Record(Record {
-                collection: Collection::Suspend,
-                key: RecordKey::Account(user),
-                value: Value::On,
-                ..
-            }),
-        ) => (
-            *user,
-            of_records(outbox::follows_ended_by_suspension(cx, *user).into_iter().map(graph::removal).collect()),
-        ),
         (_, Payload::Record(Record { collection: Collection::Password, value, .. })) => {
             (cx.user, of_records(browsers::logouts(cx, value)))
         }
@@ -145,15 +134,22 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
     all
 }
 
-/// The records of the outbox for an entry, and the holds on the remote accounts that it names.
+/// The records of the outbox for an entry, the follows that must end first, and the holds on the remote accounts that it names.
 pub(crate) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
-    let all = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
+    let own = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
+    let rejected = rejections::before(cx, entry, &own);
+    let all = Vec::from_iter(rejected.iter().map(|follow| follow.activity(cx.wall)).chain(own));
+    let ended = rejected.iter().flat_map(|follow| follow.records(cx.rows, cx.wall)).map(|(owner, record)| {
+        let request = request_age::timed(cx.wall, key_of(rows::encode(&(entry.id, &record))));
+        (owner, request, Payload::Record(record))
+    });
+    let ended = ended.filter(|(.., payload)| payload.since() <= cx.version);
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
     let may_hold = !cx.is_remote() && cx.version >= capability::ERASURE;
     let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
     let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, outgoing));
     let records = records.map(|(request, payload)| (operator_id(), request, payload));
-    holds.into_iter().chain(records).map(|(owner, request, payload)| Implied { owner, request, payload }).collect()
+    ended.chain(holds).chain(records).map(|(owner, request, payload)| Implied { owner, request, payload }).collect()
 }
 
 /// Ties a restricted post or edit to its author's exclusions. Returns the records that this needs.

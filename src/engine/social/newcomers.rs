@@ -81,7 +81,8 @@ impl<'a> Newcomers<'a> {
         })
     }
 
-    fn is_established(&self, user: UserId) -> bool {
+    /// Whether an account is an established member.
+    pub(crate) fn is_established(&self, user: UserId) -> bool {
         let rows = self.view.rows;
         *self.established.borrow_mut().entry(user).or_insert_with(|| {
             (!self.is_new(user) || roles::of(self.view, user).is_some())

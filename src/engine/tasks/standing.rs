@@ -1,19 +1,21 @@
-//! The jobs that inform users of moderation.
+//! The jobs that follow from moderation.
 
 use crate::replica::meta;
 use crate::social::dates;
+use crate::social::federation::rejections;
 use crate::social::standing::severance;
 use crate::social::tables::remote;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::DomainRule;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
+use gaggle_protocol::model::users::sanction::{Source, Step};
 use gaggle_protocol::model::users::standing::{Cause, Severance};
 use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike};
 
@@ -30,9 +32,15 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
             Task::AnnounceSeverance(Severance { cause: Cause::OwnBlock, account: entry.user, domain, at: entry.hlc })
         }
         (Collection::Suspend, RecordKey::Account(account))
-            if record.value == Value::On && severance::is_site_block(&entry.request) =>
+            if Step::of(&entry.request, &record.value) == Step::Impose(Source::Block) =>
         {
             Task::AnnounceSeverance(site_block(view, *account, entry.hlc)?)
+        }
+        (Collection::Suspend, RecordKey::Account(account)) if record.value == Value::On => {
+            let due = Wall(dates::of(view.rows, entry.hlc).0.saturating_add(micros(rejections::GRACE)));
+            let is_needed = meta::version(view.rows) >= capability::SANCTION_CAUSES
+                && !rejections::overdue(view, *account, entry.hlc).is_empty();
+            return is_needed.then(|| Job::new(Task::EndFollows(*account, entry.hlc), due));
         }
         (Collection::Strike, _) => strike_letter(record.value.get()?, entry.hlc)?,
         (Collection::AppealDecision, key) => {

@@ -546,14 +546,12 @@ pub struct RemoteAccount {
     /// The timestamp of its suspension by a block, until a `KnownSuspension` record confirms that. Since version 14.
     #[n(6)]
     pub unconfirmed: Option<Hlc>,
+    /// The sanctions that have its server among their causes. Since version 15.
+    #[n(7)]
+    pub by_server: Option<Vec<super::collection::Collection>>,
 }
 
-/// The start of the request id of a sanction that follows from a [`DomainRule`]. Only those end with the rule.
-pub const DOMAIN_SANCTION: &str = "domain-";
-/// The same for a suspension by the account's own server. It counts as a [`DOMAIN_SANCTION`], and so keeps the follows.
-pub const ORIGIN_SANCTION: &str = "domain-origin-";
-
-/// Who has last turned a sanction on.
+/// Whether a sanction holds, and whether staff have caused it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
 pub enum SanctionState {

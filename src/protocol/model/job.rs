@@ -64,6 +64,9 @@ pub enum Task {
     /// Deletes an account's old posts. It has the timestamp of its cause, and the one to start at. Since cluster version 14.
     #[n(161)]
     AutoDelete(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Hlc),
+    /// Ends the follows of a remote account that staff had suspended at this timestamp. Since cluster version 15.
+    #[n(184)]
+    EndFollows(#[n(0)] UserId, #[n(1)] Hlc),
 }
 
 /// What an e-mail to a user says. A job's record is never erased, so it holds no address.
@@ -114,7 +117,7 @@ impl Task {
     /// Whether the job is dropped if no gateway finds its cause within a day.
     pub fn is_perishable(&self) -> bool {
         match self {
-            Self::Bulk(_) | Self::BlockDomain(..) => false,
+            Self::Bulk(_) | Self::BlockDomain(..) | Self::EndFollows(..) => false,
             Self::Publish(..) | Self::EndPoll(..) | Self::Mail(..) | Self::DeleteAccount(_) | Self::SuspendTwin(_) => {
                 false
             }
@@ -128,7 +131,7 @@ impl Task {
 
     /// Whether users see its effect at once, although a write that this host lacks may have cancelled or postponed it.
     pub fn is_irreversible(&self) -> bool {
-        matches!(self, Self::Publish(..) | Self::EndPoll(..))
+        matches!(self, Self::Publish(..) | Self::EndPoll(..) | Self::EndFollows(..))
     }
 
     /// Whether a record of its feature stands for the job. The task then records its end itself.

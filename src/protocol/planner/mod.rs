@@ -61,7 +61,11 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         }
         Action::DeleteAccount => deletion::next_batch(facts, &mut plan)?,
         // Only a primary plans these, on its rows.
-        Action::Receive(_) | Action::AdvanceBulk(_) | Action::ExpireRemote(..) | Action::CheckpointInbox(_) => {
+        Action::Receive(_)
+        | Action::AdvanceBulk(_)
+        | Action::EndFollows(..)
+        | Action::ExpireRemote(..)
+        | Action::CheckpointInbox(_) => {
             return Err(Reason::OldCluster.into());
         }
     }

@@ -6,6 +6,7 @@ use crate::model::record::Value;
 use crate::model::requests::admin_views::Listing;
 use crate::model::requests::query::{Query, TimeRange};
 use crate::model::requests::standing_query::StandingQuery;
+use crate::model::users::sanction::{CauseView, FollowCounts};
 use crate::model::users::site_notice::SiteNotice;
 use crate::model::users::standing::{Severance, SeveredTie};
 use crate::model::users::strike::StrikeView;
@@ -56,6 +57,16 @@ pub fn served_media(files: Vec<(Object, UserId)>) -> Read<Vec<bool>> {
 /// Those of these accounts that are suspended and locked. It fails until every host enforces locks.
 pub fn locked(accounts: Vec<UserId>) -> Read<Vec<UserId>> {
     Read::tagged(Query::Standing(StandingQuery::Locked(accounts)))
+}
+
+/// The newest causes of each account's sanctions.
+pub fn causes(accounts: Vec<UserId>) -> Read<Vec<Vec<CauseView>>> {
+    Read::tagged(Query::Standing(StandingQuery::Causes(accounts)))
+}
+
+/// The numbers of follows by and of these accounts.
+pub fn follow_counts(accounts: Vec<UserId>) -> Read<FollowCounts> {
+    Read::tagged(Query::Standing(StandingQuery::FollowCounts(accounts)))
 }
 
 impl StandingQuery {

@@ -98,9 +98,12 @@ async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json
     let suspended = views.iter().filter(|view| view.is_suspended && view.profile.remote.is_none());
     let read = reads::standing::locked(suspended.map(|view| view.profile.user).collect());
     let locked = staff.operator().read(read.or_empty()).await?;
+    let read = reads::standing::causes(views.iter().map(|view| view.profile.user).collect());
+    let mut causes = staff.operator().read(read.or_empty()).await?.into_iter();
     for view in views {
         let mut entity = admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site);
         entity["locked_out"] = locked.contains(&view.profile.user).into();
+        entity["causes"] = causes.next().iter().flatten().map(gaggle_web::entities::strike::cause).collect();
         entities.push((view.profile.user, entity));
     }
     with_details(staff, entities).await

@@ -62,7 +62,7 @@ async fn find(staff: &Staff, id: &str) -> ApiResult<StrikeView> {
     found.find(|view| view.key == key && staff.may_decide_about(view.strike.account)).ok_or_else(ApiError::not_found)
 }
 
-/// An approval lifts the sanction in the same transaction, but not a later one of its kind. It may follow a rejection.
+/// An approval ends the cause of its strike in the same transaction. It may follow a rejection.
 async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Verdict) -> ApiResult {
     let (view, is_approved) = (find(&staff, &id).await?, verdict == Verdict::Approve);
     match view.is_approved {
@@ -78,6 +78,9 @@ async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Ve
     }
     let mut ops = vec![Operation::set(Collection::AppealDecision, RecordKey::Id(view.key), Value::of(&decision))];
     let lifted = view.strike.sanction(format!("~{account}")).filter(|_| is_approved && view.is_in_force);
+    // The primary ends a cause itself. A removed post has none, and neither has anything in an older cluster.
+    let has_causes = compat::try_read(&staff.operator(), reads::standing::causes(Vec::new())).await?.is_some();
+    let lifted = lifted.filter(|(collection, _)| *collection == Collection::Remove || !has_causes);
     ops.extend(lifted.map(|(collection, key)| Operation::set(collection, key, Value::Off)));
     let event = Event::new(if is_approved { "approve_appeal" } else { "reject_appeal" }).account(account);
     staff.act_all(vec![event], ops).await?;

@@ -20,7 +20,7 @@ use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::jobs::bulk::advance;
-use gaggle_web::params::{Params, Verbatim};
+use gaggle_web::params::{Params, ParamsWithNulls, Verbatim};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::staff::{Moderator, Staff};
@@ -33,6 +33,9 @@ const IDS_AT_ONCE: u32 = 25_000;
 const PARAMETERS: &str = "access_token account_ids active all by_domain disabled display_name email except_ids \
     invite_id invited_by ip local max_age max_id min_id origin pending permissions remote \
     role_ids sensitized silenced since_id staff status suspended text type username";
+/// Those that select some of the accounts of an origin or a status.
+const NARROWING: &str =
+    "by_domain display_name email invite_id invited_by ip max_age min_id role_ids since_id username";
 
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -73,10 +76,20 @@ async fn select(
     }
 }
 
-/// The size of a selection, and the `max_id` that keeps later accounts out of it.
-async fn count(Moderator(staff): Moderator, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
-    let found = select(&staff, &filter, filter.selection(&staff)?, filter.range(&staff, page).await?).await?;
-    json(&json!({"count": found.len(), "max_id": found.first().map(|(at, _)| ids::of_timestamp(Hlc(at.0 + 1)))}))
+/// The size of a selection, the follows that it touches, and the `max_id` that keeps later accounts out of it.
+async fn count(
+    Moderator(staff): Moderator,
+    Params((named, page, filter)): Params<(Named, PageParams, Filter)>,
+) -> ApiResult {
+    let selection = Selection { among: named.among()?, ..filter.selection(&staff)? };
+    let found = select(&staff, &filter, selection, filter.range(&staff, page).await?).await?;
+    let targets = named.targets(&staff, &found);
+    json(&json!({
+        "count": found.len(),
+        "max_id": found.first().map(|(at, _)| ids::of_timestamp(Hlc(at.0 + 1))),
+        "accounts": targets.len(),
+        "follows": staff.operator().count_follows(&targets).await?,
+    }))
 }
 
 #[derive(Deserialize)]
@@ -85,25 +98,34 @@ struct ActionParams {
     text: Option<String>,
     /// Selects every account that the filter matches. It is explicit, so that a forgotten list does not mean everybody.
     all: Option<bool>,
-    #[serde(default)]
+}
+
+/// The accounts that a request lists, and those that it leaves out.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Named {
     account_ids: Vec<String>,
-    #[serde(default)]
     except_ids: BTreeSet<String>,
 }
 
-impl ActionParams {
+impl Named {
     /// The names of the listed accounts, or `None` for all.
     fn among(&self) -> ApiResult<Option<Vec<String>>> {
-        let listed = Vec::from_iter(self.account_ids.iter().filter(|id| !id.is_empty()));
-        if listed.is_empty() != (self.all == Some(true)) || listed.len() > NAMED_MAX {
-            return Err(ApiError::invalid(format!(
-                "Give either up to {NAMED_MAX} account_ids, or all=true and filters"
-            )));
-        }
-        let names: Option<Vec<String>> = listed.iter().map(|id| ids::user_ref(id)).collect();
+        let names: Option<Vec<String>> =
+            self.account_ids.iter().filter(|id| !id.is_empty()).map(|id| ids::user_ref(id)).collect();
         let names = names.ok_or_else(|| ApiError::invalid("account_ids must be ids of accounts"))?;
-        Ok((!names.is_empty()).then_some(names))
+        if names.len() > NAMED_MAX { Err(unclear_selection()) } else { Ok((!names.is_empty()).then_some(names)) }
     }
+
+    /// The accounts to act on. The oldest comes first, so that restored sign-ups keep their order.
+    fn targets(&self, staff: &Staff, found: &[(Hlc, UserId)]) -> Vec<UserId> {
+        let accounts = found.iter().rev().map(|(_, user)| *user);
+        accounts.filter(|user| *user != staff.user && !self.except_ids.contains(&ids::of_user(*user))).collect()
+    }
+}
+
+fn unclear_selection() -> ApiError {
+    ApiError::invalid(format!("Give either up to {NAMED_MAX} account_ids, or all=true and filters"))
 }
 
 /// All parameters of a request.
@@ -113,9 +135,37 @@ fn unknown_parameter(sent: &Sent) -> Option<&String> {
     sent.keys().find(|name| PARAMETERS.split(' ').all(|known| known != name.as_str()))
 }
 
+/// Rejects a filter that selects everybody by accident. A list ignores an empty parameter, as a form needs it to.
+fn check_filter(filter: &Filter, selection: &Selection, range: TimeRange, sent: &[String]) -> ApiResult<()> {
+    let is_unfiltered = *selection == Selection { now: selection.now, ..Selection::default() };
+    if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
+        return Err(ApiError::invalid("all=true needs a filter or max_id"));
+    }
+    let texts = [&selection.filter.name, &selection.filter.display_name, &selection.email];
+    if texts.iter().any(|text| text.as_deref() == Some("")) {
+        return Err(ApiError::invalid("A blank username, display_name or email would match every account"));
+    }
+    let is_narrowed = texts.iter().any(|text| text.is_some())
+        || selection.needs_addresses()
+        || selection.needs_invite()
+        || selection.domain.is_some()
+        || selection.filter.roles.is_some()
+        || range.after.is_some();
+    match NARROWING.split(' ').find(|name| !is_narrowed && sent.iter().any(|sent| sent == name)) {
+        Some(name) => Err(ApiError::invalid(format!("An empty {name} would match every account"))),
+        None => Ok(()),
+    }
+}
+
 async fn create(
     Moderator(staff): Moderator,
-    Params((params, page, filter, sent)): Params<(ActionParams, PageParams, Filter, Sent)>,
+    ParamsWithNulls((params, named, page, filter, sent), nulls): ParamsWithNulls<(
+        ActionParams,
+        Named,
+        PageParams,
+        Filter,
+        Sent,
+    )>,
 ) -> ApiResult {
     if let Some(name) = unknown_parameter(&sent) {
         return Err(ApiError::invalid(format!("{name} is not a parameter of a bulk action")));
@@ -126,21 +176,14 @@ async fn create(
     let (id, operator) = (key_of(staff.caller.random()?), staff.operator());
     // The filter of a retry may no longer match.
     if operator.read(reads::admin::bulk_action(id)).await?.is_none() {
-        let selection = Selection { among: params.among()?, ..filter.selection(&staff)? };
+        let selection = Selection { among: named.among()?, ..filter.selection(&staff)? };
         let range = filter.range(&staff, page).await?;
-        let is_unfiltered = selection == Selection { now: selection.now, ..Selection::default() };
-        // An empty filter is ignored, and must not select everybody.
-        if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
-            return Err(ApiError::invalid("all=true needs a filter or max_id"));
+        match (&selection.among, params.all == Some(true)) {
+            (None, true) => check_filter(&filter, &selection, range, &Vec::from_iter(sent.into_keys().chain(nulls)))?,
+            (Some(_), false) => {}
+            (_, _) => return Err(unclear_selection()),
         }
-        let texts = [&selection.filter.name, &selection.filter.display_name, &selection.email];
-        if selection.among.is_none() && texts.iter().any(|text| text.as_deref() == Some("")) {
-            return Err(ApiError::invalid("A blank username, display_name or email would match every account"));
-        }
-        let found = select(&staff, &filter, selection, range).await?;
-        // Oldest first, so that restored sign-ups keep their order.
-        let mut accounts = Vec::from_iter(found.into_iter().rev().map(|(_, user)| user));
-        accounts.retain(|user| *user != staff.user && !params.except_ids.contains(&ids::of_user(*user)));
+        let accounts = named.targets(&staff, &select(&staff, &filter, selection, range).await?);
         if accounts.is_empty() {
             return Err(ApiError::invalid("No other account matches"));
         }
@@ -187,6 +230,7 @@ async fn entities(staff: &Staff, actions: &[(Hlc, BulkView)]) -> ApiResult<Vec<J
             "done": action.done,
             "undone": action.is_undone,
             "finished": action.is_finished,
+            "kept": action.kept.unwrap_or(0),
         })
     };
     Ok(actions.iter().map(entity).collect())

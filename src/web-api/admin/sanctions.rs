@@ -143,7 +143,16 @@ async fn suspension(
     let (change, lock, strike) = match (lock, was_locked) {
         // The e-mail would invite the user to log in, and its address may be a thief's.
         (Some(true), _) => (Some("lock_account"), set_lock(Value::On), (!is_suspended).then(|| strike.mailed(None))),
-        (Some(false), true) => (Some("unlock_account"), set_lock(Value::Off), Some(strike)),
+        (Some(false), true) => {
+            // A second strike would need a second appeal.
+            let causes = staff.operator().read(reads::standing::causes(vec![profile.user])).await?.concat();
+            let has_strike = causes.iter().any(|cause| cause.measure == Measure::Suspend && cause.strike.is_some());
+            (
+                Some("unlock_account"),
+                set_lock(Value::Off),
+                Some(strike).filter(|one| !has_strike || !one.text.is_empty()),
+            )
+        }
         // A strike would open an account that is locked because it has none.
         (None, true) => (None, None, None),
         (Some(false) | None, false) => (None, None, Some(strike)),
@@ -165,15 +174,14 @@ async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<(
 }
 
 async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    let mut account = find_account(&staff, &id).await?;
-    let profile = &mut account.profile;
+    let profile = &find_account(&staff, &id).await?.profile;
     // An older cluster has no silences.
-    if profile.silenced.take().is_some() || compat::has_sanctions(&staff.operator()).await? {
+    if profile.silenced.is_some() || compat::has_sanctions(&staff.operator()).await? {
         let event = Event::new("unsilence_account").account(profile.user);
         staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
         staff.caller.gateway.forget(&profile.name);
     }
-    respond(&staff, &account).await
+    respond(&staff, &find_account(&staff, &id).await?).await
 }
 
 async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
@@ -182,7 +190,8 @@ async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiRe
     let event = Event::new("unsuspend_account").account(profile.user);
     staff.act(event, set(Collection::Suspend, &profile, Value::Off)).await?;
     staff.caller.gateway.forget_site().await;
-    respond(&staff, &AccountView { profile, is_suspended: false }).await
+    // A block of its server still holds.
+    respond(&staff, &find_account(&staff, &id).await?).await
 }
 
 /// Deletes a suspended account as its user would. If this request is interrupted, the job finishes it.

@@ -1,15 +1,18 @@
 //! Spam waves: listing them, and deciding on them.
 
 use axum::extract::Path;
+use axum::http::Uri;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::admin::listing;
+use crate::common::paging::PageParams;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::reads;
 use gaggle_client::v2::wave::{Case, Selection};
+use gaggle_client::v2::{Value as Stored, reads};
 use gaggle_web::entities::dates;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::ids;
 use gaggle_web::jobs::bulk;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
@@ -20,6 +23,13 @@ pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .get("/api/gaggle/admin/waves", Scope("admin:read"), list)
         .get("/api/gaggle/admin/waves/{id}", Scope("admin:read"), show)
+        .get("/api/gaggle/admin/waves/{id}/senders", Scope("admin:read"), senders)
+        .put("/api/gaggle/admin/waves/{id}/left_out/{account}", Scope("admin:write"), |staff, ids| {
+            leave_out(staff, ids, Stored::On)
+        })
+        .delete("/api/gaggle/admin/waves/{id}/left_out/{account}", Scope("admin:write"), |staff, ids| {
+            leave_out(staff, ids, Stored::Off)
+        })
         .post("/api/gaggle/admin/waves/{id}/suspend", Scope("admin:write"), suspend)
         .post("/api/gaggle/admin/waves/{id}/undo", Scope("admin:write"), undo)
         .post("/api/gaggle/admin/waves/{id}/dismiss", Scope("admin:write"), dismiss)
@@ -63,7 +73,41 @@ async fn find(staff: &Staff, id: &str) -> ApiResult<Case> {
 }
 
 async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
-    json(&entity(&find(&staff, &id).await?))
+    let case = find(&staff, &id).await?;
+    let (mut entity, targets) = (entity(&case), staff.read(reads::waves::senders(case.id)).await?);
+    entity["follows"] = json!(staff.operator().count_follows(&targets).await?);
+    json(&entity)
+}
+
+async fn senders(
+    Moderator(staff): Moderator,
+    Path(id): Path<String>,
+    uri: Uri,
+    Params(params): Params<PageParams>,
+) -> ApiResult {
+    let range = listing::range(&params);
+    let page = staff.read(reads::waves::sender_page(find(&staff, &id).await?.id, range.before)).await?;
+    let entities = page.found.iter().map(|(_, one)| {
+        json!({
+            "id": ids::of_user(one.user),
+            "acct": one.name,
+            "posts": one.posts,
+            "text": one.text,
+            "left_out": one.is_left_out,
+            "suspended": one.is_suspended,
+        })
+    });
+    listing::respond(&staff, &uri, (range, &page), &Vec::from_iter(entities))
+}
+
+async fn leave_out(
+    Moderator(staff): Moderator,
+    Path((id, account)): Path<(String, String)>,
+    value: Stored,
+) -> ApiResult {
+    let (case, sender) = (find(&staff, &id).await?, listing::find_account(&staff, &account).await?.profile.user);
+    staff.caller.client.leave_out(&case, sender, value, Some(staff.user)).await?;
+    show(Moderator(staff), Path(id)).await
 }
 
 async fn suspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {

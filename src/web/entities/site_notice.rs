@@ -56,7 +56,9 @@ pub fn details(one: &Notification, accounts: &Accounts) -> Option<Map<String, Va
             ("event", event)
         }
         Subject::SignUp { count, .. } => ("sign_up", json!({"pending": notice.is_open, "count": count})),
-        Subject::Wave { accounts } => ("wave", json!({"id": id, "accounts": accounts})),
+        Subject::Wave { accounts } => {
+            ("wave", json!({"id": if notice.about.is_empty() { &id } else { &notice.about }, "accounts": accounts}))
+        }
         Subject::Appeal { .. } => ("appeal", json!({"id": id, "acct": notice.about})),
     };
     Some(Map::from_iter([(key.to_owned(), entity)]))

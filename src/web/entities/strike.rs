@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::entities::account::handle;
 use crate::entities::dates::wall_time;
 use crate::ids;
+use gaggle_client::v2::sanction::CauseView;
 use gaggle_client::v2::strike::StrikeView;
 
 pub fn strike(view: &StrikeView) -> Value {
@@ -25,5 +26,17 @@ pub fn strike(view: &StrikeView) -> Value {
         "in_force": view.is_in_force,
         "status_text": view.post_text,
         "appeal": appeal,
+    })
+}
+
+/// A cause of a sanction, for staff.
+pub fn cause(cause: &CauseView) -> Value {
+    json!({
+        "type": cause.type_name(),
+        "action": cause.measure.name(),
+        "created_at": wall_time(cause.date),
+        "by": cause.by,
+        "text": cause.reason,
+        "strike_id": cause.strike.map(|key| key.to_string()),
     })
 }

@@ -1,15 +1,16 @@
 //! Suspends and silences the stored accounts of a domain as its rule says, and lifts that when the rule goes. An account
 //! is also suspended for as long as its own server says so.
 //!
-//! These are ordinary sanctions, so every read already honours them. Nothing is deleted: a wrong block can be undone.
+//! Each is one cause of an ordinary sanction, so every read honours it. Nothing is deleted: a wrong block can be undone.
 
 use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_client::Barrier;
 use gaggle_client::ClientError;
-use gaggle_client::v2::federation_model::{DOMAIN_SANCTION, ORIGIN_SANCTION, RemoteAccount, SanctionState, Severity};
+use gaggle_client::v2::federation_model::{RemoteAccount, SanctionState, Severity};
 use gaggle_client::v2::remote::remote_id;
+use gaggle_client::v2::sanction::{Source, Step};
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_federation::Actor;
 
@@ -59,8 +60,16 @@ async fn confirm(site: &Site) -> ApiResult<()> {
 pub(super) async fn apply_to_new(site: &Site, actor: &Actor, handle: String) -> ApiResult<()> {
     let (uri, off) = (actor.id.to_string(), SanctionState::Off);
     let (user, suspended_at_origin) = (remote_id(&uri), actor.suspended.then_some(true));
-    let account =
-        RemoteAccount { user, uri, handle, suspension: off, silence: off, suspended_at_origin, unconfirmed: None };
+    let account = RemoteAccount {
+        user,
+        uri,
+        handle,
+        suspension: off,
+        silence: off,
+        suspended_at_origin,
+        unconfirmed: None,
+        by_server: None,
+    };
     apply(site, &account).await
 }
 
@@ -93,19 +102,25 @@ fn severities(site: &Site, account: &RemoteAccount) -> ApiResult<[Option<Severit
 async fn apply(site: &Site, account: &RemoteAccount) -> ApiResult<()> {
     let severities = severities(site, account)?;
     let is = |severity| severities.contains(&Some(severity));
-    let is_by_origin = account.suspended_at_origin.is_some() && !is(Severity::Suspend);
-    let prefix = if is_by_origin { ORIGIN_SANCTION } else { DOMAIN_SANCTION };
+    let has = |collection, state| {
+        account.by_server.as_ref().map_or(state == SanctionState::ByDomain, |all| all.contains(&collection))
+    };
+    let blocked = |severity| is(severity).then_some(Source::Block);
+    let by_origin = account.suspended_at_origin.map(|_| Source::Origin);
     let sanctions = [
-        (Collection::Suspend, account.suspension, is(Severity::Suspend) || is_by_origin),
-        (Collection::Silence, account.silence, is(Severity::Silence)),
+        (Collection::Suspend, account.suspension, blocked(Severity::Suspend).or(by_origin)),
+        (Collection::Silence, account.silence, blocked(Severity::Silence)),
     ];
-    for (collection, state, is_wanted) in sanctions {
-        let value = match (state, is_wanted) {
-            (SanctionState::Off, true) => Value::On,
-            (SanctionState::ByDomain, false) => Value::Off,
-            (SanctionState::Off | SanctionState::ByDomain | SanctionState::ByModerator, _) => continue,
+    // An older cluster knows one cause at a time.
+    let has_causes = account.by_server.is_some();
+    for (collection, state, wanted) in sanctions {
+        let (step, value) = match (wanted, has(collection, state)) {
+            (Some(source), _) if state == SanctionState::Off => (Step::Impose(source), Value::On),
+            (Some(Source::Block), false) if has_causes => (Step::Impose(Source::Block), Value::On),
+            (None, true) => (if has_causes { Step::Unblock } else { Step::Reset(None) }, Value::Off),
+            (_, _) => continue,
         };
-        let id = format!("{prefix}{}", site.client.new_request_id()).parse().map_err(ApiError::internal)?;
+        let id = step.request_id(&site.client.new_request_id());
         match site.client.write(Operation::set_account(collection, format!("~{}", account.user), value)).id(id).await {
             Err(ClientError::Refused(error)) if error.code.is_no_change() => {}
             written => drop(written?),

@@ -12,7 +12,7 @@ use crate::readiness::leader;
 use crate::server::federation::Federation;
 use crate::server::state::Gateway;
 use gaggle_base::id::ProcessId;
-use gaggle_base::time::Hlc;
+use gaggle_base::time::{DAY, Hlc};
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, operator_id};
 use gaggle_client::{Alarm, LocalStatus};
@@ -25,10 +25,11 @@ use gaggle_protocol::wire::health::DEFERRED_WAITING;
 const PAUSE: Duration = Duration::from_millis(500);
 /// The pause between two reads of the rules, for each 500 of them.
 const RELOAD_PAUSE: Duration = Duration::from_secs(2);
-/// The longest pause between two passes over the remote accounts and posts.
+/// The longest pause between two passes over the remote posts.
 const PASS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
-/// The time from the return of a host to the next pass, in which its writes arrive.
-const MERGE_WAIT: Duration = Duration::from_secs(5);
+/// The pauses after each pass over the remote accounts, counted from a change. During the first, the writes of a host that
+/// has returned arrive. After the second, every gateway knows the rules. The last covers one that died between two writes.
+const RULE_PAUSES: [Duration; 3] = [Duration::from_secs(5), Duration::from_secs(120), DAY];
 /// How long a gateway without the setting waits before it turns federation off. A host that was down gets it meanwhile.
 const TURN_OFF_WAIT: Duration = Duration::from_secs(20);
 /// The code of the alarm that the site's URL is not the pinned one.
@@ -50,7 +51,8 @@ pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
                 () = repeat("cannot subscribe to relays", async || relays::maintain(&gateway).await) => {}
                 () = repeat("cannot apply deferred activities", async || replay::run(&gateway).await) => {}
                 () = repeat("cannot fetch missing posts", async || missing::run(&gateway).await) => {}
-                () = repeat("cannot maintain remote accounts and posts", async || maintain(&gateway).await) => {}
+                () = repeat("cannot apply the rules for domains", async || apply_rules(&gateway).await) => {}
+                () = repeat("cannot expire remote posts", async || expire(&gateway).await) => {}
             }
         }
     };
@@ -144,29 +146,31 @@ async fn turn_off(client: &Client, me: ProcessId) {
     }
 }
 
-/// One pass over the remote accounts and posts, and the pause after it. A change of the rules ends the pause.
-async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
+/// Applies the rules to all remote accounts. Returns when they change, or when a host returns that may have known others.
+async fn apply_rules(gateway: &Arc<Gateway>) -> ApiResult<()> {
+    let (site, mut hosts) = (Site::required(gateway).await?, hosts_up().await);
+    for pause in RULE_PAUSES.into_iter().chain(std::iter::repeat(DAY)) {
+        sanctions::apply_to_all(&site).await?;
+        let next = Instant::now() + pause;
+        while Instant::now() < next {
+            sleep(PAUSE).await;
+            let before = std::mem::replace(&mut hosts, hosts_up().await);
+            if hosts > before || Site::of(gateway).is_none_or(|now| now.rules != site.rules) {
+                return Ok(());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// One pass over the remote posts, and the pause after it.
+async fn expire(gateway: &Arc<Gateway>) -> ApiResult<()> {
     let site = Site::required(gateway).await?;
     let max_age = site.federation.config.post_max_age;
-    let mut hosts = hosts_up().await;
-    sanctions::apply_to_all(&site).await?;
     let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age)));
     while let Some(start) = from {
         from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
     }
-    let mut next = Instant::now() + (max_age / 10).min(PASS_PAUSE_MAX);
-    // A host may have returned just before this pass, with sanctions that have not arrived yet.
-    let mut recheck = Some(Instant::now() + MERGE_WAIT);
-    while Instant::now() < next && Site::of(gateway).is_some_and(|now| now.rules == site.rules) {
-        if recheck.take_if(|at| Instant::now() >= *at).is_some() {
-            sanctions::apply_to_all(&site).await?;
-        }
-        sleep(PAUSE).await;
-        // The other side of a partition has applied the rules that it knew.
-        let before = std::mem::replace(&mut hosts, hosts_up().await);
-        if hosts > before {
-            next = next.min(Instant::now() + MERGE_WAIT);
-        }
-    }
+    sleep((max_age / 10).clamp(PAUSE, PASS_PAUSE_MAX)).await;
     Ok(())
 }

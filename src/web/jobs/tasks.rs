@@ -13,6 +13,7 @@ use crate::outbound::OutboundError;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
 use gaggle_client::ClientError;
+use gaggle_client::v2::Action;
 use gaggle_engine::jobs::Task;
 
 /// Makes one attempt. A task that can never succeed returns `Ok` too.
@@ -25,6 +26,10 @@ pub(super) async fn perform(
     match task {
         Task::BlockDomain(user, domain, _) => Ok(super::domain_block::run(&gateway.client(), *user, domain).await?),
         Task::Bulk(id) => Ok(gateway.client().run_bulk(*id).await?),
+        Task::EndFollows(user, at) => {
+            while gateway.client().perform(Action::EndFollows(*user, *at)).await?.has_more {}
+            Ok(())
+        }
         Task::AutoDelete(user, cause, from) => auto_delete::run(&gateway.client(), *user, *cause, *from).await,
         Task::DeleteAccount(user) => Ok(gateway.client().as_account(*user).finish_deletion().await.map(drop)?),
         Task::EndPoll(post, user, end, _) => {

@@ -17,9 +17,9 @@ const NAME_BYTES_MAX: usize = 200;
 /// The most distinct names in one request. A few bytes of JSON can produce a name of hundreds of bytes.
 const NAMES_MAX: usize = 256;
 
-/// The values of each name, in the order in which they were sent.
+/// The values of each name, in the order in which they were sent, and the names that were `null`.
 #[derive(Debug, Default)]
-pub(crate) struct Input(pub(crate) BTreeMap<String, Vec<String>>);
+pub(crate) struct Input(pub(crate) BTreeMap<String, Vec<String>>, pub(super) Vec<String>);
 
 impl Input {
     /// The parameters of a request that its handler has yet to read. Malformed ones count as none.
@@ -71,7 +71,7 @@ impl Input {
             return;
         }
         match value {
-            Value::Null => {}
+            Value::Null => self.1.extend((self.1.len() < NAMES_MAX).then(|| name.to_owned())),
             Value::Bool(flag) => self.add(name, flag.to_string()),
             Value::Number(number) => self.add(name, number.to_string()),
             Value::String(text) => self.add(name, text),

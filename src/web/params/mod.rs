@@ -45,6 +45,18 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Params<T> {
     }
 }
 
+/// [`Params`], and the names of those that were `null`, which `T` takes for missing.
+pub struct ParamsWithNulls<T>(pub T, pub Vec<String>);
+
+impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for ParamsWithNulls<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, _: &S) -> ApiResult<Self> {
+        let input = checked_input(request).await?;
+        Ok(Self(input.parse()?, input.1))
+    }
+}
+
 impl Input {
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> ApiResult<T> {
         de::from_input(self).map_err(|error| ApiError::unprocessable(error.to_string()))

@@ -33,7 +33,7 @@ impl Subject {
         if segments == ["markers"] {
             subject.mergeable = Some(Box::pin(Input::peek(parts, body)).await);
         } else if !names.is_empty() {
-            let Input(params) = Box::pin(Input::peek(parts, body)).await;
+            let params = Box::pin(Input::peek(parts, body)).await.0;
             let values = names.iter().filter_map(|name| params.get(*name)).flatten().map(|value| value.trim());
             subject.items = values.map(|value| parse_domain(value).unwrap_or_else(|| value.to_lowercase())).collect();
         }

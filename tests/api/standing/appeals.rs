@@ -5,9 +5,17 @@ use serde_json::{Value, json};
 use super::{STANDING, id, members, notifications, sanction, unsuspend};
 use crate::site::Site;
 use gaggle_testkit::http::browser::{Browser, Reply, post};
+use gaggle_testkit::http::posts::eventually;
 use gaggle_testkit::processes::app::text;
 
 const APPEALS: &str = "/api/gaggle/admin/appeals";
+const BULK: &str = "/api/gaggle/admin/bulk_actions";
+
+/// Orders or undoes a bulk action, and returns it once it is finished.
+fn bulk(staff: &mut Browser, path: &str, form: Value) -> Value {
+    let path = format!("{BULK}/{}", text(&staff.post(path, form).ok()["id"]));
+    eventually("the bulk action", || Some(staff.get(&path).ok()).filter(|action| action["finished"] == true))
+}
 
 fn newest(user: &mut Browser) -> Value {
     user.get(STANDING).ok()["strikes"][0].take()
@@ -75,4 +83,45 @@ async fn an_author_learns_of_a_removal_and_can_appeal() {
 
     site.gaggle(&["remove", &text(&rude["url"]), "--json"]).await.json();
     assert_eq!(notifications(&mut moe, "moderation_warning").len(), 2);
+}
+
+#[test]
+fn an_appeal_belongs_to_one_cause_and_returns_with_it() {
+    let site = Site::start();
+    let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
+    let eve_id = id(&mut eve);
+    sanction(&mut ann, &eve_id, "suspend", "Spam");
+    let spam = newest(&mut eve);
+    appeal(&mut eve, &spam, "A mistake").ok();
+    let before = [eve.get(STANDING).ok(), ann.get(APPEALS).ok()];
+    let pardon = bulk(&mut ann, BULK, json!({"type": "unsuspend", "account_ids": [eve_id]}));
+    assert!(eve.is_logged_in());
+    bulk(&mut ann, &format!("{BULK}/{}/undo", text(&pardon["id"])), json!({}));
+    assert_eq!([eve.get(STANDING).ok(), ann.get(APPEALS).ok()], before);
+
+    sanction(&mut ann, &eve_id, "suspend", "Threats");
+    assert_eq!((decide(&mut ann, &spam, "approve"), eve.is_logged_in()), (200, false));
+    let causes = ann.get(&format!("/api/v1/admin/accounts/{eve_id}")).ok()["causes"].take();
+    let shown = json!([causes[0]["type"], causes[0]["by"], causes[0]["text"], causes[0]["strike_id"], causes[1]]);
+    assert_eq!(shown, json!(["decision", "ann", "Threats", newest(&mut eve)["id"], null]));
+}
+
+#[test]
+fn only_the_admin_decides_about_a_moderator() {
+    let site = Site::start();
+    let [mut ann, mut moe, mut max, mut bob] = members(&site, ["ann", "moe", "max", "bob"]);
+    for staff in [&mut moe, &mut max] {
+        ann.send("PUT", &format!("/api/gaggle/admin/roles/{}", id(staff)), &json!({"role": "moderator"})).ok();
+    }
+    let action = bulk(&mut ann, BULK, json!({"type": "suspend", "account_ids": [id(&mut max), id(&mut bob)]}));
+    for (user, status) in [(&mut max, 403), (&mut bob, 200)] {
+        let strike = newest(user);
+        appeal(user, &strike, "Why?").ok();
+        assert_eq!(decide(&mut moe, &strike, "reject"), status);
+    }
+    assert_eq!(ann.get(APPEALS).ok()[0]["id"], newest(&mut max)["id"]);
+    for (staff, kept) in [(&mut moe, 1), (&mut ann, 0)] {
+        let undone = bulk(staff, &format!("{BULK}/{}/undo", text(&action["id"])), json!({}));
+        assert_eq!(json!([undone["kept"], bob.is_logged_in(), max.is_logged_in()]), json!([kept, true, kept == 0]));
+    }
 }

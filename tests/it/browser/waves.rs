@@ -34,6 +34,7 @@ fn clear_up_and_restore(ann: &Page, bob: &App) {
     ann.wait_until("/@junk49/.test(document.body.innerText) && !/@deals/.test(document.body.innerText)");
     ann.click("[data-action=select-all]");
     ann.wait_for("[data-action=bulk-suspend]");
+    ann.wait_for_text("Follows by these accounts: 0.");
     // Bob has signed up today too.
     ann.click("main [type=checkbox][aria-label*='@bob']");
     ann.click("[data-action=bulk-suspend]");
@@ -73,6 +74,11 @@ async fn a_wave_is_gone_within_ten_clicks_and_restored_in_three() {
 
     ann.click("[data-action=hold-waves]");
     until([0, 0, 50], || spam(&bob));
+    ann.click(".wave-senders summary");
+    ann.click("[data-action=leave-out]");
+    until([10, 1, 50], || spam(&bob));
+    ann.wait_for_text("Accounts: 19, posts: 190");
+    ann.check_accessibility("admin-wave-senders");
     ann.click("[data-action=dismiss-wave]");
     until([200, 20, 50], || spam(&bob));
 

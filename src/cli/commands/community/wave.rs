@@ -1,4 +1,4 @@
-//! `wave`: nearly identical posts by several new accounts.
+//! `wave`: unsolicited posts that new accounts send to many members.
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -10,8 +10,8 @@ use crate::output::minutes_text;
 use crate::runner::{CliCommand, as_operator};
 use crate::session::Session;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::reads;
-use gaggle_client::v2::wave::{Case, Selection, State};
+use gaggle_client::v2::wave::{Case, Selection, Sender, State};
+use gaggle_client::v2::{Value, reads};
 
 /// List spam waves, suspend their senders or dismiss them (operators only)
 #[derive(Debug, Args)]
@@ -29,6 +29,23 @@ enum Action {
         /// Include suspended and dismissed waves
         #[arg(long)]
         all: bool,
+    },
+    /// List every sender of a wave with one of its posts
+    #[command(after_help = "Example:\n  gaggle wave senders 117883640217600001")]
+    Senders {
+        /// An id from `gaggle wave list`
+        id: u64,
+    },
+    /// Deliver one sender's posts, and spare it when the wave is suspended
+    #[command(after_help = "Example:\n  gaggle wave leave-out 117883640217600001 bob@far.example")]
+    LeaveOut {
+        /// An id from `gaggle wave list`
+        id: u64,
+        /// A name from `gaggle wave senders`
+        name: String,
+        /// Include the sender again
+        #[arg(long)]
+        undo: bool,
     },
     /// Suspend a wave's senders; the cluster finishes this even if the command is interrupted
     #[command(
@@ -53,6 +70,13 @@ impl CliCommand for Wave {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.action {
             Action::List { all } => list(session, if all { Selection::All } else { Selection::Open }).await,
+            Action::Senders { id } => senders(session, find(session, id).await?.id).await,
+            Action::LeaveOut { id, name, undo } => {
+                let (client, value) = (session.client(), if undo { Value::Off } else { Value::On });
+                let sender = client.read(reads::admin::account(session.local_name(&name))).await?.profile.user;
+                client.leave_out(&find(session, id).await?, sender, value, None).await?;
+                print(session, &find(session, id).await?)
+            }
             Action::Suspend { id, undo } => {
                 let (client, case) = (session.client(), find(session, id).await?);
                 if undo && case.suspensions.is_empty() {
@@ -87,6 +111,24 @@ async fn list(session: &Session, selection: Selection) -> Result<(), Failure> {
         session.output().aside("no wave awaits a decision");
     }
     cases.iter().try_for_each(|case| print(session, case))
+}
+
+async fn senders(session: &Session, wave: Hlc) -> Result<(), Failure> {
+    let mut before = None;
+    loop {
+        let page = session.client().read(reads::waves::sender_page(wave, before)).await?;
+        for (first, Sender { name, posts, text, is_left_out, is_suspended, .. }) in page.found {
+            let line =
+                json!({"name": name, "posts": posts, "text": text, "left_out": is_left_out, "suspended": is_suspended});
+            let (note, text) =
+                (if is_left_out { " (left out)" } else { "" }, text.as_deref().unwrap_or("(private or deleted)"));
+            session.output().print(line, &format!("{}{note}: {}", escape(&name), escape(text)))?;
+            before = Some(first);
+        }
+        if !page.is_full {
+            return Ok(());
+        }
+    }
 }
 
 fn print(session: &Session, case: &Case) -> Result<(), Failure> {

@@ -268,7 +268,10 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
     }
     let event = Event::new(if undo.undo { "unsuspend_account" } else { "suspend_account" });
     let written = session.moderate(Retry::ById, id, Event { account, ..event }, ops).await?;
-    written.print_person(session.output(), &words)
+    let is_blocked = undo.undo
+        && name.contains('@')
+        && session.client().read(reads::admin::account(name)).await.is_ok_and(|found| found.is_suspended);
+    written.print_person(session.output(), if is_blocked { "a block or its own server still suspends" } else { &words })
 }
 
 /// Suspends an account unless it is suspended already, and locks it.

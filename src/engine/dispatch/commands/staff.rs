@@ -4,6 +4,7 @@
 //! The primary then checks the role of the user whom the audit event names; an older one relies on the gateway's check.
 
 use crate::social::roles::needs;
+use crate::social::standing::strikes;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::view::View;
@@ -53,8 +54,11 @@ fn check(view: View<'_>, user: UserId, role: Role, record: &Record) -> Result<()
         return Err(needs(Role::Admin));
     }
     let (RecordKey::Account(other) | RecordKey::Id(other)) = record.key else { return Ok(()) };
-    let is_sanction = record.collection.has(Flag::Sanction) || record.is_lockout();
-    if is_sanction && roles::of(view, other) >= Some(role) {
+    let sanctioned = match record.collection == Collection::AppealDecision {
+        true => strikes::appealed_sanction(view, other).map(|(_, account, _)| account),
+        false => (record.collection.has(Flag::Sanction) || record.is_lockout()).then_some(other),
+    };
+    if sanctioned.is_some_and(|account| roles::of(view, account) >= Some(role)) {
         return Err(forbidden("This action is not allowed against an equal or higher role"));
     }
     // Otherwise the last admin could lock everybody out of the settings.

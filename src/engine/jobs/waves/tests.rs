@@ -1,20 +1,23 @@
 //! The detector against a store.
 
+mod scenarios;
+
 use super::{WaveDetector, window};
 use crate::service::testing::scale::{OPERATOR, Site, name, private, register, relate, text, user};
-use crate::social::waves::sketch;
+use crate::social::waves::{payload::Content, sketch};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::users::wave::{Candidate, Scan, Selection};
+use gaggle_protocol::model::users::wave::{Contact, Scan, Selection};
 use gaggle_protocol::reads::{Read, waves};
 
-const SPAM: &str = "Claim your free tokens today before the giveaway ends, only a few places are left";
+const SPAM: &str =
+    "Claim your free tokens today before the giveaway ends, only a few places are left https://spam.example/";
 
 /// Accounts 0 to 9 are established, and 10 to 29 are new.
 fn site() -> Site {
-    let mut site = Site::new(limits::VERSION_14, 10);
+    let mut site = Site::new(limits::VERSION_15, 10);
     site.host.wall.0 += 8 * micros(DAY);
     site.run_all((10..30).map(|who| (who, register(who))));
     site
@@ -45,7 +48,7 @@ fn writes(site: &Site) -> Vec<Vec<Operation>> {
 fn five_newcomers_make_a_wave_whichever_detector_saw_the_first_four() {
     let mut site = site();
     site.run_all([(0, relate(Collection::Follow, 10)), (11, relate(Collection::Follow, 12))]);
-    say(&mut site, 0..14, SPAM);
+    say(&mut site, 10..14, SPAM);
     (0..30).for_each(|_| say(&mut site, 14..15, SPAM));
     assert!(detect(&mut site).is_empty());
     let post = site.run(15, Operation::post(text("hello")));
@@ -83,8 +86,7 @@ fn varied_spam_in_any_script_is_one_case() {
 #[test]
 fn greetings_different_links_and_posts_among_friends_are_no_wave() {
     let mut site = site();
-    for words in
-        ["Hello, everyone! #introduction #photography", "はじめまして、よろしくお願いします", "https://news.example/"]
+    for words in ["Hello, everyone! #introduction #photography", "はじめまして、よろしくお願いします"]
     {
         say(&mut site, 10..20, words);
     }
@@ -111,11 +113,11 @@ fn the_first_five_posts_must_come_within_a_day() {
 
 #[test]
 fn the_cases_of_a_partition_merge() {
-    let (mut one, mut other) = (site(), Site::at("b", limits::VERSION_14));
+    let (mut one, mut other) = (site(), Site::at("b", limits::VERSION_15));
     other.host.wall = one.host.wall;
     other.host.pull(&one.host);
     say(&mut one, 10..16, SPAM);
-    say(&mut other, 15..22, &format!("{SPAM}, friend"));
+    say(&mut other, 15..22, &format!("Friend, {SPAM}"));
     assert_eq!([detect(&mut one), detect(&mut other)], [[[6, 6]], [[7, 7]]]);
     one.host.pull(&other.host);
     assert_eq!(detect(&mut one), [[12, 13]]);
@@ -123,18 +125,25 @@ fn the_cases_of_a_partition_merge() {
 
 #[test]
 fn a_full_window_forgets_only_its_oldest_posts() {
-    let post = |who: u32, words: &str| Candidate {
+    let post = |who: u32, words: &str| Contact {
         at: Hlc(who.into()),
         author: user(who),
         date: Wall(0),
-        sketch: sketch::of(words).unwrap(),
+        is_remote: false,
+        is_reply: false,
+        thread: who,
+        recipients: vec![0],
+        features: Content { text: words, ..Content::default() }.features("")[..1].to_vec(),
     };
     let size = u32::from(window::POSTS_MAX);
     for (between, is_found) in [(size / 2, true), (size, false)] {
         let mut candidates = Vec::from_iter((0..4).map(|who| post(who, SPAM)));
         candidates.extend((10..10 + between).map(|who| post(who, &format!("@ann https://example.org/{who}"))));
         candidates.push(post(4, SPAM));
-        assert_eq!(!WaveDetector::default().handle_scan(Scan { candidates, ..Scan::default() }).is_empty(), is_found);
+        assert_eq!(
+            !WaveDetector::default().handle_scan(Scan { contacts: Some(candidates), ..Scan::default() }).is_empty(),
+            is_found
+        );
     }
 }
 

@@ -12,4 +12,5 @@ pub(crate) mod logs;
 pub(crate) mod requests;
 pub(crate) mod salvage;
 pub(crate) mod scale;
+pub(crate) mod staff;
 pub(crate) mod v1;

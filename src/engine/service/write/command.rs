@@ -10,11 +10,12 @@
 use super::Writer;
 use crate::dispatch::admission::Accepted;
 use crate::dispatch::commands::inbox::{self, Sender};
-use crate::dispatch::commands::plan::Plan;
+use crate::dispatch::commands::plan::{Condition, Plan};
 use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::replica::fork::Conflict;
 use crate::replica::requests::RequestRow;
 use crate::social::federation::{orphans, settle};
+use crate::social::standing::strikes;
 use crate::social::tables::view::View;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Seq, UserId};
@@ -40,11 +41,20 @@ impl Writer<'_> {
             return self.expire_remote(before, &request.rules);
         } else if let Action::AdvanceBulk(action) = *request.command.0 {
             return self.advance_bulk(request, action);
+        } else if let Action::EndFollows(account, suspended) = *request.command.0 {
+            return self.end_follows(account, suspended);
         } else if let Action::CheckpointInbox(stable) = *request.command.0 {
             return self.checkpoint_inbox(user, stable);
         } else {
             self.plan_with_current_id(user, request)?
         };
+        if let Action::Moderate(_, ops) = &*request.command.0 {
+            // These come first, so that no host holds an approval without its effect.
+            for (id, op) in ops.iter().flat_map(|op| strikes::revocations(self.facts(user).view, op)).rev() {
+                plan.push_as(id, op, Condition::UnlessDone);
+                plan.steps.rotate_right(1);
+            }
+        }
         if plan.steps.len() > 1 && self.wasted.get(&Some(user)) > Some(&limits::REFUSED_ROWS_MAX) {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
         }

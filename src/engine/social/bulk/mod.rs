@@ -38,10 +38,17 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 ];
 
 fn admit(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
-    if cx.view().record(cx.user, record.collection, &record.key).is_some() {
+    let view = cx.view();
+    let undone = state_of(view, record).filter(|_| record.collection == Collection::BulkUndo);
+    let by = record.value.get().and_then(|undo: BulkUndo| undo.by);
+    let restores_more = undone.iter().flat_map(|state| state.kept(view)).any(|user| step::outranks(view, by, user));
+    if view.record(cx.user, record.collection, &record.key).is_some() && !restores_more {
         return Err(Refusal::new(gaggle_base::error::ErrorCode::AlreadyJoined, "this was ordered already"));
     }
-    let recent = newest(cx.view(), record.collection);
+    if undone.is_some_and(|state| step::has_lost_applicants(view, &state)) {
+        return Err(bad_request("It is too late to undo this: the rejected sign-ups have been erased"));
+    }
+    let recent = newest(view, record.collection);
     if recent.iter().skip(OVERTAKING_MAX).any(|state| state.next().is_some()) {
         return Err(bad_request("too many bulk actions are running: wait until the oldest has finished"));
     }
@@ -81,13 +88,15 @@ pub(crate) fn check_version(view: View<'_>) -> Result<(), Refusal> {
 /// An action, and the time at which it was ordered.
 pub(crate) fn read(view: View<'_>, id: UserId) -> Result<Option<(Hlc, BulkView)>, Refusal> {
     check_version(view)?;
-    Ok(State::load(view, id).map(|state| (state.ordered, state.into_view())))
+    Ok(State::load(view, id).map(|state| (state.ordered, state.into_view(view))))
 }
 
 /// One page of the actions, or of those with a subject.
 pub(crate) fn list(view: View<'_>, subject: Option<UserId>, range: TimeRange) -> Listing<BulkView> {
     journal::page(view, Collection::BulkAction, range, |_, record| {
         let action = record.value.get::<BulkAction>()?;
-        (subject.is_none() || action.order.subject == subject).then(|| state_of(view, &record))?.map(State::into_view)
+        (subject.is_none() || action.order.subject == subject)
+            .then(|| state_of(view, &record))?
+            .map(|state| state.into_view(view))
     })
 }

@@ -1,43 +1,14 @@
-//! The progress of a bulk action, and the request ids by which its writes are recognised.
+//! The progress of a bulk action.
 
+use crate::social::moderation::causes::{History, Write};
+use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::record::{RecordKey, key_of, operator_id};
-use gaggle_protocol::model::users::bulk::{BulkAction, BulkUndo, BulkView};
-
-/// One of the two passes over an action's accounts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pass {
-    Apply,
-    Undo,
-}
-
-impl Pass {
-    fn prefix(self) -> &'static str {
-        match self {
-            Self::Apply => "bulk-",
-            Self::Undo => "undo-",
-        }
-    }
-
-    /// The id of one of its writes. It is the same on every host, so repeated writes merge into the earliest.
-    #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
-    pub(super) fn request_id(self, action: UserId, label: &[u8]) -> RequestId {
-        format!("{}{action}-{:.24}", self.prefix(), key_of(label).to_string()).parse().expect("a derived id is valid")
-    }
-
-    /// The action whose pass has made the write with this id.
-    pub(crate) fn action_of(self, id: &RequestId) -> Option<UserId> {
-        id.as_str().strip_prefix(self.prefix())?.split_once('-')?.0.parse().ok()
-    }
-
-    /// The key of its position. Each position is written under an id of its own, so the last write is the highest.
-    pub(super) fn progress_key(self, action: UserId) -> RecordKey {
-        RecordKey::Id(key_of(format!("{}{action}", self.prefix())))
-    }
-}
+use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::users::bulk::{BulkAction, BulkUndo, BulkView, Measure, Pass};
+use gaggle_protocol::model::users::sanction::{Source, Step};
 
 /// All that is stored of an action, except its accounts.
 pub(crate) struct State {
@@ -53,14 +24,15 @@ pub(crate) struct State {
 impl State {
     pub(crate) fn load(view: View<'_>, id: UserId) -> Option<Self> {
         let record = |collection| view.record(operator_id(), collection, &RecordKey::Id(id));
-        let position = |key| view.value(operator_id(), Collection::BulkProgress, &key).get().unwrap_or(0);
+        let position =
+            |key| view.value(operator_id(), Collection::BulkProgress, &RecordKey::Id(key)).get().unwrap_or(0);
         let (at, row) = record(Collection::BulkAction)?;
         Some(Self {
             id,
             ordered: at.hlc,
             action: row.record.value.get()?,
             undo: record(Collection::BulkUndo).and_then(|(at, row)| Some((at.hlc, row.record.value.get()?))),
-            begun: position(RecordKey::Id(id)),
+            begun: position(id),
             applied: position(Pass::Apply.progress_key(id)),
             undone: position(Pass::Undo.progress_key(id)),
         })
@@ -81,9 +53,37 @@ impl State {
         self.undo.as_ref().map_or(self.ordered, |(at, _)| *at)
     }
 
-    pub(super) fn into_view(self) -> BulkView {
+    /// The sanction that it imposes or lifts.
+    pub(super) fn sanction(&self) -> Option<Collection> {
+        match self.action.order.measure {
+            Measure::Suspend | Measure::Unsuspend => Some(Collection::Suspend),
+            Measure::Silence | Measure::Unsilence => Some(Collection::Silence),
+            Measure::Reject => None,
+        }
+    }
+
+    /// The present and former staff for whom it still counts after its undo, whose author did not outrank them.
+    pub(super) fn kept(&self, view: View<'_>) -> Vec<UserId> {
+        let Some(of) = self.sanction().filter(|_| self.undo.is_some() && self.next().is_none()) else {
+            return Vec::new();
+        };
+        let counts = |user: &UserId| {
+            let history = History::load(view.rows, of, *user);
+            let mut current = history.unrevoked().rev().take_while(|write| !matches!(write.step, Step::Reset(_)));
+            current.any(|write| action_of(&write) == Some(self.id))
+        };
+        Ids::keys_of(view.rows, operator_id(), Collection::Role).descending(None).filter(counts).collect()
+    }
+
+    pub(super) fn into_view(self, view: View<'_>) -> BulkView {
         let (is_finished, is_undone, total) = (self.next().is_none(), self.undo.is_some(), self.action.total);
         let done = self.next().map_or(total, |(_, position)| position);
-        BulkView { id: self.id, order: self.action.order, total, done, is_undone, is_finished }
+        let kept = u32::try_from(self.kept(view).len()).ok().filter(|kept| *kept > 0);
+        BulkView { id: self.id, order: self.action.order, total, done, is_undone, is_finished, kept }
     }
+}
+
+/// The bulk action that has made a write of a sanction.
+pub(crate) fn action_of(write: &Write) -> Option<UserId> {
+    if let Step::Impose(Source::Bulk(id)) | Step::Lift(Source::Bulk(id)) = write.step { Some(id) } else { None }
 }

@@ -1,22 +1,22 @@
 //! The writes that apply or undo one part of a bulk action.
 //!
-//! A sanction is stored even if the account has it already, so its record lists every decision that upholds it. An undo
-//! lifts it only if none of those remains.
+//! An action is one more step among an account's [causes](moderation::causes), and its undo revokes that step.
 
-use super::state::{Pass, State};
+use super::state::{State, action_of};
 use crate::replica::rows::Walk;
+use crate::social::moderation::causes::{self, History};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
-use crate::social::tables::{journal, names, remote};
+use crate::social::tables::{journal, names};
 use crate::social::{moderation, roles};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{DOMAIN_SANCTION, DomainRule, Severity};
-use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
-use gaggle_protocol::model::requests::credentials::{derived_id, step_id};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::requests::credentials::step_id;
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Category, Report, Triage};
-use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, part_key};
+use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, Pass, part_key};
+use gaggle_protocol::model::users::sanction::{Source, Step};
 use gaggle_protocol::model::users::strike::{self, Strike};
 
 /// A write of a record.
@@ -28,37 +28,43 @@ pub(crate) struct Write {
 
 /// The writes of an action's next part, which end with its new position. `command` is the id of the request for them.
 pub(crate) fn plan(view: View<'_>, state: &State, command: &RequestId) -> Vec<Write> {
-    let Some((pass, start)) = state.next() else { return Vec::new() };
-    let part = view.value(operator_id(), Collection::BulkPart, &RecordKey::Id(part_key(state.id, start)));
+    let mut part = Part { view, state, pass: Pass::Undo, command, writes: Vec::new() };
+    let Some((pass, start)) = state.next() else {
+        part.handle(state.kept(view));
+        return part.writes;
+    };
     // A snapshot or a repair may not have brought it yet.
-    let Some(mut accounts) = part.get::<Vec<UserId>>() else { return Vec::new() };
-    let mut step = Step { view, state, pass, command, writes: Vec::new() };
+    let Some(accounts) = accounts_at(view, state, start) else { return Vec::new() };
     let end = start.saturating_add(PART_ACCOUNTS).min(state.action.total);
+    part.pass = pass;
     if pass == Pass::Apply {
         // The action's own key has the end of the last part that was begun.
-        step.progress(RecordKey::Id(state.id), end);
+        part.progress(state.id, end);
     }
-    accounts.retain(|user| step.may_decide_about(*user));
-    for &user in &accounts {
-        match state.action.order.measure {
-            Measure::Suspend => step.sanction(Collection::Suspend, user),
-            Measure::Silence => step.sanction(Collection::Silence, user),
-            Measure::Unsuspend => step.unsuspend(user),
-            Measure::Unsilence => step.clear(operator_id(), Collection::Silence, RecordKey::Account(user)),
-            Measure::Reject => {
-                step.clear(user, Collection::Password, RecordKey::Own);
-                step.clear(operator_id(), Collection::SignUp, RecordKey::Id(user));
-            }
-        }
-    }
-    if matches!(state.action.order.measure, Measure::Suspend | Measure::Silence) {
-        step.reports(&accounts);
-    }
-    step.progress(pass.progress_key(state.id), end);
-    step.writes
+    part.handle(accounts);
+    part.progress(pass.progress_key(state.id), end);
+    part.writes
 }
 
-struct Step<'a> {
+/// Whether a member of staff, or else an operator, may decide about an account.
+pub(super) fn outranks(view: View<'_>, by: Option<UserId>, user: UserId) -> bool {
+    roles::of(view, user).zip(by).is_none_or(|(role, by)| Some(role) < roles::of(view, by))
+}
+
+/// Whether compaction has erased the passwords of the applicants that an action has rejected.
+pub(super) fn has_lost_applicants(view: View<'_>, state: &State) -> bool {
+    let is_lost = |user: &UserId| {
+        let writes = records::newest_writes(view.rows, *user, &RecordKey::Own.subject(Collection::Password), 2);
+        matches!(&writes[..], [(_, only)] if Pass::Apply.action_of(&only.cause.request) == Some(state.id))
+    };
+    state.sanction().is_none() && accounts_at(view, state, 0).iter().flatten().any(is_lost)
+}
+
+fn accounts_at(view: View<'_>, state: &State, start: u32) -> Option<Vec<UserId>> {
+    view.value(operator_id(), Collection::BulkPart, &RecordKey::Id(part_key(state.id, start))).get()
+}
+
+struct Part<'a> {
     view: View<'a>,
     state: &'a State,
     pass: Pass,
@@ -66,14 +72,28 @@ struct Step<'a> {
     writes: Vec<Write>,
 }
 
-impl Step<'_> {
-    /// Whether the measure fits an account, and whoever has decided outranks it.
-    fn may_decide_about(&self, user: UserId) -> bool {
-        let (view, order) = (self.view, &self.state.action.order);
-        let by = self.state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(order.by, |(_, undo)| undo.by);
-        let is_protected = roles::of(view, user).zip(by).is_some_and(|(role, by)| Some(role) >= roles::of(view, by));
-        let is_applicant = names::registration(view.rows, user).is_none();
-        is_applicant == (order.measure == Measure::Reject) && !is_protected
+impl Part<'_> {
+    fn handle(&mut self, mut accounts: Vec<UserId>) {
+        let (view, state) = (self.view, self.state);
+        let by =
+            state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(state.action.order.by, |(_, undo)| undo.by);
+        let fits = |user| names::registration(view.rows, user).is_some() == state.sanction().is_some();
+        accounts.retain(|user| fits(*user) && outranks(view, by, *user));
+        let imposes = matches!(state.action.order.measure, Measure::Suspend | Measure::Silence);
+        for &user in &accounts {
+            match state.sanction() {
+                Some(collection) if self.pass == Pass::Undo => self.revoke(collection, user),
+                Some(collection) if imposes => self.impose(collection, user),
+                Some(collection) => self.lift(collection, user),
+                None => {
+                    self.clear(user, Collection::Password, RecordKey::Own);
+                    self.clear(operator_id(), Collection::SignUp, RecordKey::Id(user));
+                }
+            }
+        }
+        if imposes && !accounts.is_empty() {
+            self.reports(&accounts);
+        }
     }
 
     fn push(&mut self, owner: UserId, collection: Collection, key: RecordKey, value: Value) {
@@ -84,7 +104,8 @@ impl Step<'_> {
         self.writes.push(Write { owner, id, record: Record::from_parts(collection, key, value) });
     }
 
-    fn progress(&mut self, key: RecordKey, position: u32) {
+    fn progress(&mut self, key: UserId, position: u32) {
+        let key = RecordKey::Id(key);
         let label = [&key.subject(Collection::BulkProgress)[..], &position.to_be_bytes()].concat();
         let record = Record::from_parts(Collection::BulkProgress, key, Value::of(&position));
         self.writes.push(Write { owner: operator_id(), id: self.pass.request_id(self.state.id, &label), record });
@@ -94,82 +115,59 @@ impl Step<'_> {
         Pass::Apply.action_of(&row.cause.request) == Some(self.state.id)
     }
 
-    /// Whether a moderator has decided on this record alone since the action was ordered.
-    fn is_overruled(&self, owner: UserId, collection: Collection, key: &RecordKey) -> bool {
-        records::last(self.view.rows, owner, collection, key).is_some_and(|(at, row)| {
-            let other = Pass::Apply.action_of(&row.cause.request).and_then(|id| State::load(self.view, id));
-            other.map_or(at.hlc, |other| other.ordered) > self.state.ordered
-                && Pass::Undo.action_of(&row.cause.request).is_none()
-                && !is_by_domain(&row)
-        })
+    /// The last step that staff have decided on since the action was ordered. The action does not overrule it.
+    fn later_decision(&self, history: &History) -> Option<Step> {
+        let is_later = |write: &causes::Write| {
+            let action = action_of(write).and_then(|id| State::load(self.view, id));
+            matches!(write.step, Step::Impose(source) | Step::Lift(source) if source.is_staff())
+                && action.map_or(write.at.hlc, |action| action.ordered) > self.state.ordered
+        };
+        history.unrevoked().rfind(is_later).map(|write| write.step)
     }
 
-    fn sanction(&mut self, collection: Collection, user: UserId) {
-        if self.pass == Pass::Undo {
-            return self.lift(collection, user);
-        }
-        let (rows, key) = (self.view.rows, RecordKey::Account(user));
-        let is_on = records::is_on(rows, operator_id(), collection, &key);
-        let is_lifted = !is_on && self.is_overruled(operator_id(), collection, &key);
-        if is_lifted || moderation::check_not_deleted(rows, user).is_err() {
+    fn impose(&mut self, collection: Collection, user: UserId) {
+        let (rows, history) = (self.view.rows, History::load(self.view.rows, collection, user));
+        if matches!(self.later_decision(&history), Some(Step::Lift(_)))
+            || moderation::check_not_deleted(rows, user).is_err()
+        {
             return;
         }
-        self.push(operator_id(), collection, key, Value::On);
-        if !is_on {
-            let measure =
-                if collection == Collection::Suspend { strike::Measure::Suspend } else { strike::Measure::Silence };
-            self.inform(Strike::new(user, measure, &self.state.action.order.text));
-        }
-    }
-
-    fn inform(&mut self, strike: Strike) {
-        if !names::is_remote(self.view.rows, strike.account) {
-            let key = RecordKey::Id(Strike::key(strike.account, self.state.id.0));
-            self.push(operator_id(), Collection::Strike, key, Value::of(&strike));
-        }
-    }
-
-    /// The undo begins a new suspension, which needs a strike unless the lifted one was a lock.
-    fn unsuspend(&mut self, user: UserId) {
-        let (rows, key) = (self.view.rows, RecordKey::Account(user));
-        let lifted = records::last(rows, operator_id(), Collection::Suspend, &key).map(|(at, _)| at);
-        let planned = self.writes.len();
-        self.clear(operator_id(), Collection::Suspend, key);
-        if self.pass == Pass::Undo && self.writes.len() > planned && !moderation::lock::is_locked(rows, user, lifted) {
-            self.inform(Strike::new(user, strike::Measure::Suspend, ""));
+        self.push(operator_id(), collection, RecordKey::Account(user), Value::On);
+        let measure =
+            if collection == Collection::Suspend { strike::Measure::Suspend } else { strike::Measure::Silence };
+        // A strike would open an account that is locked because an earlier suspension has none.
+        let has_earlier = history.causes().first().is_some_and(|cause| cause.source != Source::Bulk(self.state.id));
+        let would_unlock = collection == Collection::Suspend && has_earlier && !history.is_explained(rows);
+        if !would_unlock && !names::is_remote(rows, user) {
+            let strike = Value::of(&Strike::new(user, measure, &self.state.action.order.text));
+            self.push(operator_id(), Collection::Strike, RecordKey::Id(Strike::key(user, self.state.id.0)), strike);
         }
     }
 
     fn lift(&mut self, collection: Collection, user: UserId) {
+        let history = History::load(self.view.rows, collection, user);
+        if history.by_staff_since().is_some() && self.later_decision(&history).is_none() {
+            self.push(operator_id(), collection, RecordKey::Account(user), Value::Off);
+        }
+    }
+
+    /// Revokes the steps of all undone actions. The undo of release 822c9c7a wrote nothing while another cause held.
+    fn revoke(&mut self, collection: Collection, user: UserId) {
         let (view, key) = (self.view, RecordKey::Account(user));
-        let writes = records::newest_writes(view.rows, operator_id(), &key.subject(collection), usize::MAX);
-        let is_undone = |row: &RecordRow| {
-            let action = Pass::Apply.action_of(&row.cause.request).and_then(|id| State::load(view, id));
-            action.is_some_and(|action| action.undo.is_some())
-        };
-        // An action that lifted the sanction, and its undo, cancel out.
-        let is_void = |row: &RecordRow| {
-            if row.is_on() { Pass::Undo.action_of(&row.cause.request).is_some() } else { is_undone(row) }
-        };
-        let writes = writes.into_iter().map(|(_, row)| row).filter(|row| !is_void(row));
-        let decisions = Vec::from_iter(writes.take_while(RecordRow::is_on));
-        if !decisions.iter().any(|row| self.has_made(row))
-            || !decisions.iter().all(|row| is_undone(row) || is_by_domain(row))
-            || records::is_on(view.rows, operator_id(), Collection::DeletionOrder, &key)
-        {
+        if records::is_on(view.rows, operator_id(), Collection::DeletionOrder, &key) {
             return;
         }
-        let severity = if collection == Collection::Suspend { Severity::Suspend } else { Severity::Silence };
-        if decisions.iter().any(is_by_domain) || domain_severity(view, user) == Some(severity) {
-            // From now on, the sanction ends with the domain's rule.
-            let id = derived_id(DOMAIN_SANCTION.trim_end_matches('-'), key_of([self.state.id.0, user.0].concat()));
+        let mut history = History::load(view.rows, collection, user);
+        let undo = |write: &causes::Write| State::load(view, action_of(write)?)?.undo;
+        let undone =
+            history.unrevoked().filter(|write| undo(write).is_some_and(|(_, undo)| outranks(view, undo.by, user)));
+        for write in Vec::from_iter(undone) {
+            let (id, value) = history.revoke(write);
             self.writes.push(Write {
                 owner: operator_id(),
                 id,
-                record: Record::from_parts(collection, key, Value::On),
+                record: Record::from_parts(collection, key.clone(), value),
             });
-        } else {
-            self.push(operator_id(), collection, key, Value::Off);
         }
     }
 
@@ -177,8 +175,8 @@ impl Step<'_> {
     fn clear(&mut self, owner: UserId, collection: Collection, key: RecordKey) {
         let writes = records::newest_writes(self.view.rows, owner, &key.subject(collection), 2);
         let value = match (self.pass, &writes[..]) {
-            (Pass::Apply, [(_, last), ..]) if last.record.value != Value::Off && !is_by_domain(last) => {
-                (!self.is_overruled(owner, collection, &key)).then_some(Value::Off)
+            (Pass::Apply, [(at, last), ..]) if last.record.value != Value::Off => {
+                (at.hlc < self.state.ordered).then_some(Value::Off)
             }
             (Pass::Undo, [(_, last), (_, earlier)]) if self.has_made(last) => Some(earlier.record.value.clone()),
             (_, _) => None,
@@ -213,16 +211,4 @@ impl Step<'_> {
             self.push(operator_id(), Collection::ReportTriage, key, Value::of(&Triage { resolved, ..triage }));
         }
     }
-}
-
-fn is_by_domain(row: &RecordRow) -> bool {
-    row.cause.request.as_str().starts_with(DOMAIN_SANCTION)
-}
-
-/// What the rule for the domain of a remote account's handle says.
-fn domain_severity(view: View<'_>, user: UserId) -> Option<Severity> {
-    let handle = remote::actor(view.rows, user)?.handle;
-    let rule =
-        |name| view.value(operator_id(), Collection::DomainRule, &RecordKey::Id(key_of(name))).get::<DomainRule>();
-    DomainRule::covering(handle.split_once('@')?.1).find_map(rule).map(|rule| rule.severity)
 }

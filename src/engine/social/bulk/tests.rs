@@ -9,29 +9,17 @@ use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{DomainRule, Severity};
 use gaggle_protocol::model::job::Task;
-use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
+use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::users::bulk::{BulkAction, BulkOrder, BulkUndo, Measure, part_key};
+use gaggle_protocol::model::users::bulk::{BulkUndo, Measure};
+use gaggle_protocol::model::users::sanction::{Source, Step};
 
 fn site() -> Host {
     let mut host = connected_at_13();
-    host.write(Write::RaiseVersion(limits::VERSION_14));
+    host.write(Write::RaiseVersion(limits::VERSION_15));
     host
-}
-
-fn order(host: &mut Host, measure: Measure, accounts: &[UserId]) -> UserId {
-    let id = key_of(host.fresh_id());
-    for (start, part) in (0..).step_by(100).zip(accounts.chunks(100)) {
-        let key = RecordKey::Id(part_key(id, start));
-        host.run_as_operator(Operation::set(Collection::BulkPart, key, Value::of(&part.to_vec())));
-    }
-    let order = BulkOrder { measure, by: None, text: String::new(), subject: None };
-    let action = BulkAction { order, total: accounts.len().try_into().unwrap() };
-    host.run_as_operator(Operation::set(Collection::BulkAction, RecordKey::Id(id), Value::of(&action)));
-    id
 }
 
 fn step(host: &mut Host, id: UserId) {
@@ -66,9 +54,9 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
         first.meet(Remote(&name));
         Remote(&name).id()
     }));
-    let id = order(&mut first, Measure::Suspend, &accounts);
+    let id = first.order_bulk(None, Measure::Suspend, &accounts);
     step(&mut first, id);
-    second.write(Write::RaiseVersion(limits::VERSION_14));
+    second.write(Write::RaiseVersion(limits::VERSION_15));
     second.pull(&first);
     assert_eq!(suspended(&second, &accounts).len(), 100);
     ([first, second], id, accounts)
@@ -78,30 +66,22 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
 fn an_undo_leaves_earlier_and_later_sanctions() {
     let (mut host, all) = (site(), [user(ANN), user(BOB), EVE.id(), user(CAT), FAY.id()]);
     suspend(&mut host, user(ANN), Value::On);
-    let first = order(&mut host, Measure::Suspend, &all);
+    let first = host.order_bulk(None, Measure::Suspend, &all);
     finish(&mut host);
     assert_eq!(suspended(&host, &all), all);
     suspend(&mut host, user(BOB), Value::On);
-    let rule = DomainRule {
-        domain: "eve.example".into(),
-        severity: Severity::Suspend,
-        rejects_media: false,
-        rejects_reports: false,
-        public_comment: String::new(),
-        private_comment: String::new(),
-    };
-    host.run_as_operator(Operation::set(Collection::DomainRule, RecordKey::Id(key_of(&rule.domain)), Value::of(&rule)));
-    let second = order(&mut host, Measure::Suspend, &[user(CAT)]);
+    host.take_step(EVE.id(), Step::Impose(Source::Block));
+    let second = host.order_bulk(None, Measure::Suspend, &[user(CAT)]);
     finish(&mut host);
     undo(&mut host, first);
     assert_eq!(suspended(&host, &all), all[..4]);
-    let pardon = order(&mut host, Measure::Unsuspend, &[user(CAT)]);
+    let pardon = host.order_bulk(None, Measure::Unsuspend, &[user(CAT)]);
     finish(&mut host);
     undo(&mut host, pardon);
     undo(&mut host, second);
     assert_eq!(suspended(&host, &all), all[..3]);
 
-    let pardon = order(&mut host, Measure::Unsuspend, &all);
+    let pardon = host.order_bulk(None, Measure::Unsuspend, &all);
     finish(&mut host);
     assert_eq!(suspended(&host, &all), [EVE.id()], "her domain is blocked");
     undo(&mut host, pardon);

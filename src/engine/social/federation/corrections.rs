@@ -11,15 +11,15 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, key_of};
 
 /// The owner and the subject of a record.
-pub(super) type Written = (UserId, Vec<u8>);
+pub(crate) type Written = (UserId, Vec<u8>);
 
 /// Keeps records under a prefix in Meta until a snapshot has ended.
-pub(super) fn defer(commit: &mut Commit<'_, Payload>, prefix: &[u8], records: &BTreeSet<Written>) {
+pub(crate) fn defer(commit: &mut Commit<'_, Payload>, prefix: &[u8], records: &BTreeSet<Written>) {
     records.iter().for_each(|(user, subject)| commit.rows.put(Table::Meta, &[prefix, &user.0, subject].concat(), &[]));
 }
 
 /// Removes and returns what [`defer`] has kept.
-pub(super) fn take_deferred(commit: &mut Commit<'_, Payload>, prefix: &[u8]) -> Vec<Written> {
+pub(crate) fn take_deferred(commit: &mut Commit<'_, Payload>, prefix: &[u8]) -> Vec<Written> {
     let mut found = Vec::new();
     commit.rows.ascend(Table::Meta, prefix, &keys::end(prefix), &mut |key, _| {
         found.extend(key[prefix.len()..].split_first_chunk().map(|(user, rest)| (UserId(*user), rest.to_vec())));
@@ -30,7 +30,7 @@ pub(super) fn take_deferred(commit: &mut Commit<'_, Payload>, prefix: &[u8]) -> 
 }
 
 /// Writes a record under a new request id, which it returns.
-pub(super) fn write(commit: &mut Commit<'_, Payload>, owner: UserId, record: Record) -> Result<RequestId, EntryError> {
+pub(crate) fn write(commit: &mut Commit<'_, Payload>, owner: UserId, record: Record) -> Result<RequestId, EntryError> {
     let request = request_age::timed(commit.wall, key_of(rows::encode(&commit.next_id())));
     commit.create_own(owner, request.clone(), Payload::Record(record)).map(|()| request)
 }

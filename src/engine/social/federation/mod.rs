@@ -24,7 +24,7 @@
 pub(crate) mod accounts;
 pub(crate) mod arrivals;
 pub(crate) mod collections;
-mod corrections;
+pub(crate) mod corrections;
 pub(crate) mod expiry;
 mod history;
 pub(crate) mod merges;
@@ -35,6 +35,7 @@ pub(crate) mod outbox;
 pub(crate) mod present;
 pub(crate) mod reach;
 pub(crate) mod reads;
+pub(crate) mod rejections;
 pub(crate) mod restoration;
 pub(crate) mod settle;
 pub(crate) mod size;

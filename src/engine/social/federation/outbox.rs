@@ -29,7 +29,7 @@ use gaggle_base::id::{EntryId, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Activity, DOMAIN_SANCTION, Outgoing, Toggle};
+use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::job::ScheduledPost;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Post, PostId, Revision, Visibility};
@@ -182,28 +182,6 @@ fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
     }
 }
 
-/// The accounts that a remote account stops following when a moderator suspends it. Its server would otherwise show it the
-/// followers-only posts that it gets for others. A blocked domain gets none, so its follows stay, and return with it.
-pub(crate) fn follows_ended_by_suspension(cx: Context<'_>, user: UserId) -> Vec<UserId> {
-    if cx.user == user
-        || cx.is_import()
-        || cx.id.as_str().starts_with(DOMAIN_SANCTION)
-        || !names::is_remote(cx.rows, user)
-    {
-        return Vec::new();
-    }
-    cx.view().accounts_on(user, Collection::Follow).into_iter().map(|(followee, _)| followee).collect()
-}
-
-/// What other servers learn when a moderator suspends an account, or lifts that.
-fn suspension(cx: Context<'_>, user: UserId, value: &Value) -> Vec<Outgoing> {
-    if !names::is_remote(cx.rows, user) {
-        return Vec::from_iter(broadcast(cx, new(cx, user, Activity::UpdateProfile, [])));
-    }
-    let followees = follows_ended_by_suspension(cx, user).into_iter().filter(|_| *value == Value::On);
-    followees.map(|followee| new(cx, followee, Activity::Reject, [user])).collect()
-}
-
 /// The accounts that any stored version of a post mentions, up to the limit for one version.
 fn ever_mentioned(rows: &dyn Rows, post: &PostId) -> Vec<UserId> {
     let Some(row) = posts::request(rows, post).map(|row| row.with_payload(rows, post.author)) else {
@@ -277,7 +255,7 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         (Collection::PollEnd, RecordKey::Post(post), _) if post.author == owner => of_post(post, Activity::Update),
         (Collection::Remove, RecordKey::Post(post), Value::On) => of_post(post, Activity::Delete),
         (Collection::Suspend, ..) if record.deletes_account_of(owner) => to_followers(Activity::DeleteAccount),
-        (Collection::Suspend, RecordKey::Account(user), _) => return suspension(cx, *user, value),
+        (Collection::Suspend, RecordKey::Account(user), _) => profile_update(rows, *user, cx.wall),
         (Collection::Migration, ..) => {
             let has_moved = value.get::<Migration>().is_some_and(|migration| migration.moved_to.is_some());
             let moved = to_followers(Activity::Move).filter(|_| has_moved);
@@ -359,8 +337,19 @@ pub(super) fn after_merge(commit: &mut Commit<'_, Payload>, held: &VersionVector
     }
 }
 
+/// What tells other servers that the suspension of a local account has begun or ended.
+fn profile_update(rows: &dyn Rows, user: UserId, now: Wall) -> Option<Outgoing> {
+    let update = Outgoing { to_followers: true, ..Outgoing::new(user, Activity::UpdateProfile, Vec::new(), now) };
+    (!names::is_remote(rows, user) && has_readers(rows, &update)).then_some(update)
+}
+
+/// Queues the profile of an account whose suspension a merge has changed.
+pub(crate) fn queue_profile(commit: &mut Commit<'_, Payload>, user: UserId) -> Result<(), EntryError> {
+    profile_update(&commit.rows, user, commit.wall).map_or(Ok(()), |update| queue(commit, &update))
+}
+
 /// Queues a correction that no request has caused.
-pub(super) fn queue(commit: &mut Commit<'_, Payload>, outgoing: &Outgoing) -> Result<(), EntryError> {
+pub(crate) fn queue(commit: &mut Commit<'_, Payload>, outgoing: &Outgoing) -> Result<(), EntryError> {
     let record = Record::from_parts(Collection::Outbox, RecordKey::Id(outgoing.repair_key()), Value::of(outgoing));
     corrections::write(commit, operator_id(), record).map(drop)
 }

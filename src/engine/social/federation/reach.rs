@@ -23,6 +23,7 @@ use std::collections::{BTreeSet, BinaryHeap};
 use super::present::{self, History};
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
+use crate::social::moderation::causes::{self, Cause};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -38,13 +39,14 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Recipient;
-use gaggle_protocol::model::federation::{Activity, DOMAIN_SANCTION, ORIGIN_SANCTION, Outgoing, Page, Toggle};
+use gaggle_protocol::model::federation::{Activity, Outgoing, Page, Toggle};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::relay::{Relay, RelayState};
 use gaggle_protocol::model::remote::remote_id;
 use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::users::sanction;
 
 const SCANNED: usize = limits::FEDERATION_ACCOUNTS_SCANNED;
 
@@ -256,12 +258,10 @@ pub(super) struct DomainBlock {
 impl DomainBlock {
     pub(super) fn of(rows: &dyn Rows, user: UserId) -> Option<Self> {
         let last = |collection| records::last(rows, operator_id(), collection, &RecordKey::Account(user));
-        let (at, row) = last(Collection::Suspend)?;
-        let id = row.cause.request.as_str();
-        let is_by_origin = || {
-            id.starts_with(ORIGIN_SANCTION) || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some())
-        };
-        (row.is_on() && id.starts_with(DOMAIN_SANCTION) && !is_by_origin()).then(|| {
+        let history = causes::History::load(rows, Collection::Suspend, user);
+        let Cause { at, source, .. } = history.by_server().filter(|_| history.by_staff_since().is_none())?;
+        let is_by_origin = || remote::profile(rows, user).is_some_and(|one| one.suspended.is_some());
+        (history.writes.last()?.is_on && source == sanction::Source::Block && !is_by_origin()).then(|| {
             let confirmation =
                 last(Collection::KnownSuspension).filter(|(_, row)| row.record.value.get() == Some(at.hlc));
             Self { at, confirmed: confirmation.map(|(at, _)| at.hlc) }

@@ -1,10 +1,11 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
-use super::{missing, moves, present, reach};
+use super::{missing, moves, present, reach, rejections};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;
 use crate::social::blocks;
+use crate::social::moderation::causes::{History, SANCTIONS};
 use crate::social::moderation::{self, Hidden};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::lists::{Merged, Source};
@@ -21,8 +22,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Follower;
 use gaggle_protocol::model::federation::{
-    AccountState, DOMAIN_SANCTION, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
-    account_uri,
+    AccountState, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState, account_uri,
 };
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::PostId;
@@ -67,6 +67,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
             let is_blocked = blocks::is_blocking(view.unbounded(), post.author, *reader);
             let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
             let found = found.filter(|_| !reach::is_for_predecessor(view.rows, *reader, post));
+            let found = found.filter(|_| !rejections::would_expose(view.rows, post, *reader));
             let posts = Vec::from_iter(found.filter(|post| post.details.federated.is_some() && !is_blocked));
             return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
         }
@@ -143,16 +144,14 @@ fn remote_accounts(view: View<'_>, after: Option<UserId>) -> Page<RemoteAccount>
 }
 
 fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
-    let sanction =
-        |collection, user| match records::last(view.rows, operator_id(), collection, &RecordKey::Account(user)) {
-            Some((_, row)) if row.is_on() && row.cause.request.as_str().starts_with(DOMAIN_SANCTION) => {
-                SanctionState::ByDomain
-            }
-            Some((_, row)) if row.is_on() => SanctionState::ByModerator,
-            Some(_) | None => SanctionState::Off,
-        };
     let actor = remote::actor(view.rows, user)?;
-    let (suspension, silence) = (sanction(Collection::Suspend, user), sanction(Collection::Silence, user));
+    let histories = SANCTIONS.map(|collection| History::load(view.rows, collection, user));
+    let [suspension, silence] = histories.each_ref().map(|history| match history.by_staff_since() {
+        _ if history.writes.last().is_none_or(|last| !last.is_on) => SanctionState::Off,
+        Some(_) => SanctionState::ByModerator,
+        None => SanctionState::ByDomain,
+    });
+    let by_server = SANCTIONS.into_iter().zip(&histories).filter_map(|(of, history)| history.by_server().map(|_| of));
     let suspended_at_origin = remote::profile(view.rows, user)?.suspended;
     let block =
         reach::DomainBlock::of(view.rows, user).filter(|_| meta::version(view.rows) >= capability::KNOWN_BLOCKS);
@@ -165,6 +164,7 @@ fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
         silence,
         suspended_at_origin,
         unconfirmed,
+        by_server: (meta::version(view.rows) >= capability::SANCTION_CAUSES).then(|| by_server.collect()),
     })
 }
 

@@ -1,5 +1,6 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
+pub(crate) mod causes;
 pub(crate) mod lock;
 
 #[cfg(test)]
@@ -50,7 +51,7 @@ pub(crate) fn check_active(rows: &dyn Rows, user: UserId) -> Result<(), Refusal>
 
 /// Rejects a locked or deleted account.
 pub(crate) fn check_not_locked(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
-    if lock::is_locked(rows, user, None) { check_active(rows, user) } else { check_not_deleted(rows, user) }
+    if lock::is_locked(rows, user) { check_active(rows, user) } else { check_not_deleted(rows, user) }
 }
 
 /// Rejects an account that its user has deleted. Only a remote account can return.

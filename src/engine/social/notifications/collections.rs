@@ -15,7 +15,8 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("set a policy for", "set a policy for")
         .flags(&[KeepsHistory]),
     declare(Collection::NotificationRequest, Account, typed::<RequestDecision>(), Owner(ANY), Private)
-        .verb("decide on", "decided on"),
+        .verb("decide on", "decided on")
+        .flags(&[KeepsHistory]),
     declare(Collection::InboxCheckpoint, Id, large::<InboxCheckpoint>(), Owner(ANY), Local).admission(only_primary),
     declare(Collection::LateNotification, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
     declare(Collection::EditNotification, Post, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),

@@ -10,6 +10,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::Viewer;
+use crate::social::waves::stored;
 use crate::social::{moderation, roles};
 use gaggle_base::id::UserId;
 use gaggle_base::{build, capability};
@@ -106,7 +107,11 @@ pub(super) fn notification(viewer: &Viewer<'_>, record: &Record, at: Timestamp) 
             notice.about = names::shown_or_id(view.rows, account);
             names::shown_or_id(view.rows, user)
         }
-        Subject::Warning { .. } | Subject::Severed { .. } | Subject::Wave { .. } => names::shown_or_id(view.rows, user),
+        Subject::Wave { .. } => {
+            notice.about = stored::case_of(view, key).map(|case| case.0.to_string()).unwrap_or_default();
+            names::shown_or_id(view.rows, user)
+        }
+        Subject::Warning { .. } | Subject::Severed { .. } => names::shown_or_id(view.rows, user),
     };
     Some(build!(Notification {
         notice: Some(Box::new(notice)),

@@ -1,26 +1,28 @@
 //! What moderators do to accounts and posts. [`super::moderation`] applies it to reads.
 
+pub(crate) mod settle;
 #[cfg(test)]
 mod tests;
 
-use crate::social::bulk::state::Pass;
+use crate::social::context::Intent;
 use crate::social::declaration::prelude::*;
-use crate::social::moderation;
+use crate::social::moderation::{self, causes::History};
 use crate::social::posts::publish;
 use crate::social::tables::policy::marks_missing_post;
-use gaggle_base::id::RequestId;
+use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::users::admin::Warning;
+use gaggle_protocol::model::users::sanction::{Source, Step};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Suspend, Account, Toggle, Operators, Public)
         .verb("suspend", "suspended")
-        .flags(&[ForModerators, Sanction])
+        .flags(&[ForModerators, Sanction, KeepsHistory])
         .admission(admit_suspension)
-        .repeats(upholds),
+        .repeats(changes_causes),
     declare(Collection::Silence, Account, Toggle, Operators, Public)
         .verb("silence", "silenced")
-        .flags(&[ForModerators, Sanction])
-        .repeats(upholds),
+        .flags(&[ForModerators, Sanction, KeepsHistory])
+        .repeats(changes_causes),
     declare(Collection::Remove, Post, Toggle, Operators, Public)
         .verb("remove", "removed")
         .flags(&[ForModerators])
@@ -36,12 +38,17 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .admission(admit_deletion_order),
 ];
 
-/// A sanction by or after a bulk action is always stored, so that the undo of one decision leaves the other.
-fn upholds(cx: Context<'_>, record: &Record) -> Option<bool> {
-    let is_bulk = |id: &RequestId| Pass::Apply.action_of(id).is_some();
-    let last = cx.view().record(cx.user, record.collection, &record.key);
-    keeps_out(cx, record)
-        .map(|is_stored| is_stored || is_bulk(cx.id) || last.is_some_and(|(_, row)| is_bulk(&row.cause.request)))
+/// A write that leaves the toggle as it is may still add or end a [cause](moderation::causes).
+fn changes_causes(cx: Context<'_>, record: &Record) -> Option<bool> {
+    let RecordKey::Account(user) = record.key else { return None };
+    let newest = || History::load(cx.rows, record.collection, user).causes().last().map(|cause| cause.source);
+    let is_stored = match Step::of(cx.id, &record.value) {
+        _ if cx.user != operator_id() => false,
+        Step::Impose(source) => (source, cx.intent) == (Source::Decision, Intent::Act) || newest() != Some(source),
+        Step::Unblock | Step::Revoke(_) => true,
+        Step::Lift(_) | Step::Derive | Step::Reset(_) => false,
+    };
+    is_stored.then_some(true).or(keeps_out(cx, record))
 }
 
 fn admit_suspension(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

@@ -4,6 +4,7 @@
 //! and a logout at a gateway, and the reads of [`StandingQuery`]. The gateway files its appeal and deletes it as an operator.
 //! A [locked](moderation::lock) account gets no exception. `tests/api/standing` has the tests.
 
+mod causes;
 pub(crate) mod severance;
 pub(crate) mod strikes;
 pub(crate) mod unsuspended;
@@ -85,9 +86,14 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &StandingQuery) -> Resul
         StandingQuery::MissingNotices(block) => Value::of(&severance::missing_notices(view.unbounded(), block)),
         StandingQuery::InactiveAccounts => Value::of(&moderation::inactive_accounts(view.rows)),
         StandingQuery::Locked(accounts) => {
-            let is_locked = |account: &&UserId| moderation::lock::is_locked(view.rows, **account, None);
+            let is_locked = |account: &&UserId| moderation::lock::is_locked(view.rows, **account);
             Value::of(&Vec::from_iter(accounts.iter().filter(is_locked)))
         }
+        StandingQuery::Causes(accounts) => {
+            let accounts = accounts.iter().take(causes::ACCOUNTS_MAX);
+            Value::of(&Vec::from_iter(accounts.map(|account| causes::describe(view.unbounded(), *account))))
+        }
+        StandingQuery::FollowCounts(accounts) => Value::of(&severance::count(view, accounts)),
         StandingQuery::RemovedMedia(range) => {
             let load = |_: &_, record: Record| Some(attachment_urls(view.rows, &record.key).unwrap_or_default());
             Value::of(&journal::page(view.unbounded(), Collection::Remove, *range, load))

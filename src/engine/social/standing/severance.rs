@@ -6,15 +6,18 @@
 use std::collections::BTreeSet;
 
 use crate::social::context::Context;
+use crate::social::counts::Counter;
+use crate::social::moderation::causes::History;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
 use crate::social::{domain_blocks, moderation};
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{DOMAIN_SANCTION, ORIGIN_SANCTION, Page};
+use gaggle_protocol::model::federation::Page;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::sanction::{FollowCounts, Source};
 use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice, Subject};
 use gaggle_protocol::model::users::standing::{Cause, Severance, SeveredTie, Tie};
 
@@ -22,11 +25,6 @@ use gaggle_protocol::model::users::standing::{Cause, Severance, SeveredTie, Tie}
 const PAGE_ACCOUNTS: usize = 1_000;
 /// The notices in one response. Each costs a pass over one user's follows.
 const NOTICES_MAX: usize = 20;
-
-/// Whether the suspension with this request id comes from the site's block of a server.
-pub(crate) fn is_site_block(suspension: &RequestId) -> bool {
-    suspension.as_str().starts_with(DOMAIN_SANCTION) && !suspension.as_str().starts_with(ORIGIN_SANCTION)
-}
 
 /// The follows and follow requests that are stored now.
 fn current(view: View<'_>, user: UserId, other: UserId) -> Tie {
@@ -75,10 +73,11 @@ pub(super) fn list(view: View<'_>, user: UserId, after: Option<UserId>) -> Page<
     for &account in accounts.iter().filter(|account| moderation::check_not_deleted(rows, **account).is_ok()) {
         let (now, before) = (current(view, user, account), ended(view, user, account));
         let lost = Tie { following: before.following && !now.following, follower: before.follower && !now.follower };
-        let suspension = records::last(rows, operator_id(), Collection::Suspend, &RecordKey::Account(account));
-        let paused = suspension.filter(|(_, row)| row.is_on()).map(|(_, row)| {
-            (if is_site_block(&row.cause.request) { Cause::SiteBlock } else { Cause::Suspension }, now)
-        });
+        let paused =
+            records::is_on(rows, operator_id(), Collection::Suspend, &RecordKey::Account(account)).then(|| {
+                let source = History::load(rows, Collection::Suspend, account).by_server().map(|cause| cause.source);
+                (if source == Some(Source::Block) { Cause::SiteBlock } else { Cause::Suspension }, now)
+            });
         let ties = paused.into_iter().chain([(Cause::OwnBlock, lost)]).filter(|(_, tie)| *tie != Tie::default());
         items.extend(ties.map(|(cause, tie)| SeveredTie {
             account,
@@ -94,6 +93,18 @@ pub(super) fn list(view: View<'_>, user: UserId, after: Option<UserId>) -> Page<
 pub(crate) fn tied_to(view: View<'_>, account: UserId) -> impl Iterator<Item = UserId> {
     let all = related(view, account).into_iter().flat_map(|ids| ids.descending(None));
     all.filter(move |user| current(view, *user, account) != Tie::default())
+}
+
+/// The follows that a suspension of these accounts would cut.
+pub(super) fn count(view: View<'_>, accounts: &[UserId]) -> FollowCounts {
+    let (counts, mut sum) = (Counter::new(view.rows), FollowCounts::default());
+    for user in accounts.iter().filter(|user| !moderation::is_suspended(view.rows, **user)) {
+        let of = counts.account(*user);
+        sum.followers += u64::from(of.followers);
+        sum.following += u64::from(of.following);
+        sum.remote_following += if names::is_remote(view.rows, *user) { of.following.into() } else { 0 };
+    }
+    sum
 }
 
 /// Some of the notices of a block that are not stored yet, with their keys.

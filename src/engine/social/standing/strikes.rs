@@ -1,21 +1,29 @@
-//! Strikes and appeals.
+//! Strikes, which tell a user of a decision, and the appeals against them.
+//!
+//! Eve is suspended for spam, and then for threats. Each decision is a [cause](causes) with its own strike. If her appeal
+//! against the first is approved, that cause ends, and she stays suspended. A strike is *in force* exactly while its cause
+//! holds, so an undo that restores a cause also returns its appeal to the queue.
 //!
 //! A user reads only the reason in a strike, never the audit log, where earlier releases kept a suspension's text as a private
 //! note. A suspension without a strike is a [lock](moderation::lock).
 
 use std::cmp::Reverse;
 
+use crate::replica::meta;
 use crate::social::context::{Context, bad_request};
+use crate::social::moderation::causes::{self, History};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};
 use crate::social::{dates, moderation};
+use gaggle_base::capability;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::requests::admin_views::Listing;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Role, Sanction, Warning};
 use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice, Subject};
@@ -38,11 +46,11 @@ fn find(view: View<'_>, account: UserId, key: UserId) -> (Hlc, Strike) {
 
 /// The newest strikes of an account. Those of its current suspension come first.
 pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
-    let keys = |of| moderation::lock::strike_keys(view.rows, of, user);
+    let keys = |of| causes::strike_keys(view.rows, of, user);
     let load = |key| (key, find(view, user, key));
     let mut all = Vec::from_iter(keys(Collection::Strike).chain(keys(Collection::Appeal)).map(load));
     all.retain(|(_, (_, strike))| strike.account == user);
-    let since = view.on_since(operator_id(), Collection::Suspend, &RecordKey::Account(user)).map(|since| since.hlc);
+    let since = History::load(view.rows, Collection::Suspend, user).by_staff_since();
     let is_current =
         |(at, strike): &(Hlc, Strike)| strike.measure == Measure::Suspend && since.is_some_and(|since| since <= *at);
     all.sort_by_key(|(key, found)| Reverse((is_current(found), found.0, *key)));
@@ -53,9 +61,14 @@ pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
 fn describe(view: View<'_>, key: UserId, (at, strike): (Hlc, Strike)) -> StrikeView {
     let rows = view.rows;
     let is_approved = stored::<Decision>(view, Collection::AppealDecision, key).map(|(_, found)| found.is_approved);
-    let is_in_force = strike.sanction(strike.account).map_or(is_approved != Some(true), |(collection, key)| {
-        view.on_since(operator_id(), collection, &key).is_some_and(|since| since.hlc <= at)
-    });
+    let is_in_force = is_approved != Some(true)
+        && strike.sanction(strike.account).is_none_or(|(collection, key)| {
+            if collection == Collection::Remove {
+                return view.on_since(operator_id(), collection, &key).is_some_and(|since| since.hlc <= at);
+            }
+            let history = History::load(rows, collection, strike.account);
+            history.explained_by(at).is_some_and(|write| history.causes().iter().any(|cause| cause.key == write.key))
+        });
     // Only its author gets this, and moderators once the author has appealed.
     let post = strike.post.as_ref().filter(|post| post.author == strike.account);
     let post = post.and_then(|post| posts::find(rows, post));
@@ -79,6 +92,39 @@ pub(super) fn appeals(view: View<'_>, is_pending: Option<bool>, range: TimeRange
         let found = describe(view.unbounded(), *key, find(view.unbounded(), account, *key));
         is_pending.is_none_or(|wanted| wanted == (found.is_in_force && found.is_approved.is_none())).then_some(found)
     })
+}
+
+/// The sanction, the account and the timestamp of the strike that an appeal is against, if that suspends or silences.
+pub(crate) fn appealed_sanction(view: View<'_>, key: UserId) -> Option<(Collection, UserId, Hlc)> {
+    let (_, Appeal { account, .. }) = stored(view, Collection::Appeal, key)?;
+    let (at, strike) = find(view, account, key);
+    strike.sanction(account).filter(|(of, _)| causes::SANCTIONS.contains(of)).map(|(of, _)| (of, account, at))
+}
+
+/// The writes that end a cause, if an operation approves the appeal against it.
+pub(crate) fn revocations(view: View<'_>, op: &Operation) -> Vec<(RequestId, Operation)> {
+    let Operation::Record(Record { collection: Collection::AppealDecision, key: RecordKey::Id(key), value, .. }) = op
+    else {
+        return Vec::new();
+    };
+    let approves = |value: &Value| value.get().is_some_and(|decision: Decision| decision.is_approved);
+    let is_due = approves(value) && meta::version(view.rows) >= capability::SANCTION_CAUSES;
+    let Some((collection, user, at)) = appealed_sanction(view, *key).filter(|_| is_due) else { return Vec::new() };
+    let mut history = History::load(view.rows, collection, user);
+    // Earlier releases could add a second strike without a second write.
+    let is_overturned = |strike| {
+        strike == *key || approves(&view.value(operator_id(), Collection::AppealDecision, &RecordKey::Id(strike)))
+    };
+    let strikes = history.strikes(view.rows);
+    let is_upheld = |write| strikes.iter().any(|(strike, of)| *of == write && !is_overturned(*strike));
+    let Some(own) = history.explained_by(at).filter(|write| !is_upheld(write.key)) else { return Vec::new() };
+    // A cause without a strike, such as a former lock, has no appeal of its own. It ends with the last that has one.
+    let holding = Vec::from_iter(history.causes().into_iter().map(|cause| cause.key));
+    let is_last = holding.contains(&own.key) && !holding.iter().any(|write| is_upheld(*write));
+    let ended =
+        Vec::from_iter(history.unrevoked().filter(|write| *write == own || (is_last && holding.contains(&write.key))));
+    let revoked = ended.into_iter().map(|write| history.revoke(write));
+    revoked.map(|(id, value)| (id, Operation::set_account(collection, format!("~{user}"), value))).collect()
 }
 
 /// Admits one appeal against each of an account's strikes that is in force.

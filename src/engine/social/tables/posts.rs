@@ -123,7 +123,7 @@ pub fn named(post: &Post) -> impl Iterator<Item = Topic> {
 }
 
 /// The lists in which a post appears. A restricted post is in no hashtag's list, and notifies by id instead of by name.
-pub(super) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
+pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     let mut topics = vec![Topic::By(author)];
     topics.extend(post.extension.created.map(|_| Topic::Imported(author)));
     match &post.extension.audience {

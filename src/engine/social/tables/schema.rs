@@ -91,6 +91,7 @@ impl payload::Payload for Payload {
         // A reply and its parent may have reached different hosts.
         matches!(self, Self::Post(post) if post.extension.federated.is_some())
             || matches!(self, Self::Record(record) if is_toggle(record.collection))
+            || matches!(self, Self::Record(record) if matches!(record.collection, Collection::Suspend | Collection::Silence))
             || (matches!(self, Self::Record(_)) && activity_id::parse(id).is_some())
     }
 

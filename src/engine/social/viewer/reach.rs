@@ -3,6 +3,7 @@
 //! Nothing stores a verdict. So whatever was held appears as soon as the member accepts or follows its sender, or
 //! moderators lift a silence or dismiss a wave.
 
+use std::iter::successors;
 use std::time::Duration;
 
 use super::access::Viewer;
@@ -28,7 +29,7 @@ const NEW_ACCOUNT: Duration = Duration::from_secs(30 * 86_400);
 const NEW_FOLLOWER: Duration = Duration::from_secs(3 * 86_400);
 /// So many of a conversation's newest messages are searched for one by the viewer.
 const MESSAGES_SEARCHED: usize = 1_000;
-/// So many writes of a conversation's marker are searched for one that marks it as read.
+/// So many writes of a conversation's marker, or of the decision on a sender, are searched.
 const MARKERS_SEARCHED: usize = 100;
 
 /// Something that an account directs at the viewer.
@@ -57,10 +58,18 @@ pub(crate) fn verdict(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
     if verdict == Verdict::Accept || approach.post.is_some_and(|post| is_exempt(viewer, post)) {
         return Verdict::Accept;
     }
-    let decision = viewer.view.record(viewer.user, Collection::NotificationRequest, &RecordKey::Account(approach.by));
-    match decision.and_then(|(at, row)| Some((at, row.record.value.get::<RequestDecision>()?.accepted))) {
+    let before = |at| {
+        let key = RecordKey::Account(approach.by);
+        let (at, row) = viewer.view.record_before(viewer.user, Collection::NotificationRequest, &key, at)?;
+        Some((at, row.record.value.get::<RequestDecision>()?.accepted))
+    };
+    let decisions = successors(before(None), |(at, _)| before(Some(*at))).take(MARKERS_SEARCHED);
+    // What the viewer has dismissed stays away, even if the sender is accepted later.
+    if decisions.take_while(|(at, _)| *at > approach.at).any(|(_, is_accepted)| !is_accepted) {
+        return Verdict::Drop;
+    }
+    match before(None) {
         Some((at, true)) if verdict == Verdict::Filter || at < approach.at => Verdict::Accept,
-        Some((at, false)) if at > approach.at => Verdict::Drop,
         Some(_) | None => verdict,
     }
 }

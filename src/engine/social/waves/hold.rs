@@ -1,6 +1,6 @@
 //! Which posts wait among the filtered notifications because they belong to a wave.
 
-use super::candidate;
+use super::contact;
 use super::stored::{self, Group};
 use crate::social::newcomers::Newcomers;
 use crate::social::tables::records;
@@ -26,7 +26,8 @@ impl HeldWaves {
     /// Whether a post belongs to one of them.
     pub(crate) fn has(&self, view: View<'_>, post: &PostDetails) -> bool {
         !self.0.is_empty()
-            && candidate::at(view, &Newcomers::current(view), (post.created, post.user))
-                .is_some_and(|post| self.0.iter().any(|group| group.covers(post.date, &post.sketch)))
+            && contact::at(view, &Newcomers::current(view), (post.created, post.user)).is_some_and(|post| {
+                self.0.iter().any(|group| group.covers(&post) && !group.leaves_out(view, post.author))
+            })
     }
 }

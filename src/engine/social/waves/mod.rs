@@ -1,11 +1,12 @@
-//! Spam waves: nearly identical posts by several [newcomers](super::newcomers).
+//! Spam waves: one [payload] that [newcomers](super::newcomers) send to many who did not ask for it.
 //!
-//! One gateway reads [sketches](sketch) of new posts from the log ([`scan`]), and finds waves among them
-//! (`crate::jobs::WaveDetector`). It stores each wave's sketch, and lists of its posts for staff. Whether a post is
-//! [held](hold) depends only on the sketch, so that holds for earlier posts too, and for later ones as they arrive.
+//! One gateway reads unsolicited [contacts](contact) from the log ([`scan`]), and finds waves among them
+//! (`crate::jobs::WaveDetector`). It stores each wave's [sketch], and lists of its posts for staff. Whether a post is
+//! [held](hold) follows from the sketch, so that applies to earlier posts too, and to later ones as they arrive.
 
-pub(crate) mod candidate;
+pub(crate) mod contact;
 pub(crate) mod hold;
+pub(crate) mod payload;
 pub(crate) mod scan;
 pub(crate) mod sketch;
 pub(crate) mod stored;

@@ -1,21 +1,23 @@
-//! Reads the candidates for waves from the log, which has the posts of all hosts in the order of their arrival.
+//! Reads contacts from the log, which has the posts of all hosts in the order of their arrival.
 
-use super::{candidate, hold, stored};
+use super::{contact, hold, stored};
 use crate::replica::log::LogReader;
 use crate::replica::{entry, meta};
 use crate::social::newcomers::Newcomers;
+use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use gaggle_base::capability;
 use gaggle_base::id::Seq;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::users::wave::{Candidate, Cursor, Scan};
+use gaggle_protocol::model::users::wave::{Candidate, Contact, Cursor, FeatureKind, Scan};
 
-/// The entries of one scan.
-const ENTRIES_MAX: usize = 2_000;
+/// The entries of one scan. Their contacts fit in a response.
+const ENTRIES_MAX: usize = 1_000;
 /// A detector that starts reads so many of each log's last entries again, to learn what its predecessor had seen.
 const REPLAYED_ENTRIES: u64 = 50_000;
 
-/// The candidates after a cursor.
+/// The contacts after a cursor.
 pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
     let mut from = cursor.reached.clone();
     if from.is_empty() {
@@ -24,35 +26,61 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
     from.merge(&meta::cut(view.rows));
     let (newcomers, mut reached) = (Newcomers::new(view, now), from.clone());
     let mut scan = Scan { is_holding: hold::is_on(view), ..Scan::default() };
+    let (mut contacts, mut shared) = (Vec::new(), Vec::new());
+    let is_recent = |entry: &Entry| {
+        entry::backdated(entry).is_none() && now.0.saturating_sub(newcomers.date(entry.hlc).0) <= micros(stored::WINDOW)
+    };
     for (count, record) in LogReader::between(view.rows, &from, view.upto).take(ENTRIES_MAX).enumerate() {
         reached.raise(record.id.origin, record.id.seq);
-        scan.candidates.extend(in_entry(view, &newcomers, &record.bytes, now));
+        if let Some(entry) = entry::parse::<Payload>(&record.bytes).ok().filter(is_recent) {
+            contacts.extend(contact_in(view, &newcomers, &entry));
+            shared.extend(shared_in(view, &newcomers, &entry));
+        }
         scan.has_more = count + 1 == ENTRIES_MAX;
     }
     scan.next = Cursor { reached, has_caught_up: cursor.has_caught_up || !scan.has_more };
-    if scan.candidates.is_empty() {
-        return scan;
-    }
-    for group in stored::groups(view) {
-        if !cursor.has_caught_up && scan.candidates.iter().any(|one| group.covers(one.date, &one.sketch)) {
+    for group in if contacts.is_empty() { Vec::new() } else { stored::groups(view) } {
+        if !cursor.has_caught_up && contacts.iter().any(|one| group.covers(one)) {
             let recorded = group.members(view);
-            scan.candidates.retain(|one| !recorded.contains(&(one.at, one.author)));
+            contacts.retain(|one| !recorded.contains(&(one.at, one.author)));
         }
         scan.waves.extend(group.waves.iter().map(|wave| (*wave, group.is_dismissed())));
     }
-    scan
+    if meta::version(view.rows) < capability::WAVE_ORIGINS {
+        for Contact { at, author, date, is_remote, features, .. } in &mut contacts {
+            let text = features.iter().find(|feature| feature.kind == FeatureKind::Text);
+            scan.candidates.extend(text.map(|text| Candidate {
+                at: *at,
+                author: *author,
+                date: *date,
+                sketch: text.sketch,
+            }));
+            // Older hosts cannot store a wave with that field.
+            *is_remote = false;
+        }
+    }
+    Scan { contacts: Some(contacts), shared: Some(shared), ..scan }
 }
 
-/// The post that a recent entry creates or edits, if that is a candidate.
-fn in_entry(view: View<'_>, newcomers: &Newcomers<'_>, bytes: &[u8], now: Wall) -> Option<Candidate> {
-    let entry = entry::parse::<Payload>(bytes).ok()?;
-    if entry::backdated(&entry).is_some() || now.0.saturating_sub(newcomers.date(entry.hlc).0) > micros(stored::WINDOW)
-    {
-        return None;
-    }
+/// The post that an entry creates or edits, if that is a contact.
+fn contact_in(view: View<'_>, newcomers: &Newcomers<'_>, entry: &Entry) -> Option<Contact> {
     if let Payload::Revision(revision) = &entry.payload {
-        return candidate::of_stored(view, newcomers, &revision.post);
+        return contact::of_stored(view, newcomers, &revision.post);
     }
     let Payload::Post(post) = &entry.payload else { return None };
-    candidate::of(view, newcomers, (entry.hlc, entry.user), post)
+    contact::of(view, newcomers, (entry.hlc, entry.user), post)
+}
+
+/// The payloads of an established member's public post.
+fn shared_in(view: View<'_>, newcomers: &Newcomers<'_>, entry: &Entry) -> Vec<u32> {
+    let Payload::Post(post) = &entry.payload else { return Vec::new() };
+    let has_payload = post.text.as_str().contains("://") || post.extension.attachments.is_some();
+    if !has_payload
+        || post.extension.audience.is_some()
+        || post.extension.is_remote()
+        || !newcomers.is_established(entry.user)
+    {
+        return Vec::new();
+    }
+    contact::features(view.rows, entry.user, post).iter().map(|feature| feature.payload).collect()
 }

@@ -10,10 +10,8 @@ use gaggle_protocol::model::users::wave::{SKETCH_BYTES, Sketch};
 
 /// The letters of a shingle.
 const SHINGLE: usize = 4;
-/// A text with fewer letters has no sketch: many users write the same greeting or thanks.
-const LETTERS_MIN: usize = 24;
-/// The same limit for a text with a link.
-const LINKED_LETTERS_MIN: usize = 12;
+/// A text with fewer letters has no sketch.
+const LETTERS_MIN: usize = 12;
 /// Further letters are ignored, which bounds the work for a post.
 const LETTERS_MAX: usize = 1_000;
 
@@ -33,18 +31,20 @@ const fn mix(value: u64) -> u32 {
     ((value ^ (value >> 32)).wrapping_mul(GOLDEN_RATIO) >> 32) as u32
 }
 
-fn hash(letters: impl Iterator<Item = char>) -> u32 {
+pub(super) fn hash(letters: impl Iterator<Item = char>) -> u32 {
     mix(letters.fold(0, |sum: u64, letter| sum.wrapping_mul(1_000_003).wrapping_add(u64::from(letter))))
 }
 
-/// The sketch of a text, unless it is too short. A mention with little more than a link matches only that same link.
+/// The sketch of a text, unless it is too short.
 pub(crate) fn of(text: &str) -> Option<Sketch> {
-    let text = fold(text);
-    let Content { letters, link, has_mention } = Content::of(&text);
-    if letters.len() >= if link.is_some() { LINKED_LETTERS_MIN } else { LETTERS_MIN } {
-        return Some(min_hash(letters.windows(SHINGLE).map(|shingle| hash(shingle.iter().copied()))));
-    }
-    link.filter(|_| has_mention).map(|link| min_hash([hash(link.chars())].into_iter()))
+    let letters = letters(&fold(text));
+    (letters.len() >= LETTERS_MIN)
+        .then(|| min_hash(letters.windows(SHINGLE).map(|shingle| hash(shingle.iter().copied()))))
+}
+
+/// A sketch that matches only the same hash.
+pub(crate) fn exact(hash: u32) -> Sketch {
+    min_hash([hash].into_iter())
 }
 
 fn min_hash(features: impl Iterator<Item = u32>) -> Sketch {
@@ -71,34 +71,21 @@ pub(crate) fn consensus(all: &[Sketch]) -> Sketch {
 }
 
 /// What counts in a folded text.
-#[derive(Default)]
-struct Content<'a> {
-    letters: Vec<char>,
-    link: Option<&'a str>,
-    has_mention: bool,
-}
-
-impl<'a> Content<'a> {
-    fn of(mut text: &'a str) -> Self {
-        let mut found = Self::default();
-        while let Some(first) = text.chars().next().filter(|_| found.letters.len() < LETTERS_MAX) {
-            let mut rest = &text[first.len_utf8()..];
-            match first {
-                '@' => {
-                    rest = rest.trim_start_matches(|next: char| next.is_ascii_alphanumeric() || "_-.~@".contains(next));
-                    found.has_mention = true;
-                }
-                '#' => rest = rest.trim_start_matches(|next: char| next.is_alphanumeric() || next == '_'),
-                'h' if text.starts_with("http://") || text.starts_with("https://") => {
-                    rest = rest.trim_start_matches(|next: char| next.is_ascii_graphic());
-                    found.link = found.link.or(Some(&text[..text.len() - rest.len()]));
-                }
-                // A Han character or a Hangul syllable says at least as much as two letters.
-                '\u{3400}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}' => found.letters.extend([first; 2]),
-                _ => found.letters.extend(first.is_alphabetic().then_some(first)),
+fn letters(mut text: &str) -> Vec<char> {
+    let mut letters = Vec::new();
+    while let Some(first) = text.chars().next().filter(|_| letters.len() < LETTERS_MAX) {
+        let mut rest = &text[first.len_utf8()..];
+        match first {
+            '@' => rest = rest.trim_start_matches(|next: char| next.is_ascii_alphanumeric() || "_-.~@".contains(next)),
+            '#' => rest = rest.trim_start_matches(|next: char| next.is_alphanumeric() || next == '_'),
+            'h' if text.starts_with("http://") || text.starts_with("https://") => {
+                rest = rest.trim_start_matches(|next: char| next.is_ascii_graphic());
             }
-            text = rest;
+            // A Han character or a Hangul syllable says at least as much as two letters.
+            '\u{3400}'..='\u{9fff}' | '\u{ac00}'..='\u{d7a3}' => letters.extend([first; 2]),
+            _ => letters.extend(first.is_alphabetic().then_some(first)),
         }
-        found
+        text = rest;
     }
+    letters
 }

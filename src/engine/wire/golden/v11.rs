@@ -241,6 +241,7 @@ fn responses() -> Vec<Sample> {
         silence,
         suspended_at_origin: None,
         unconfirmed: None,
+        by_server: None,
     };
     vec![
         value("AccountState", state),

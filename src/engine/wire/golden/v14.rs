@@ -57,7 +57,7 @@ fn stored_waves_have_their_golden_bytes() {
     use gaggle_protocol::model::record::Value;
     use gaggle_protocol::model::users::wave::{Member, SKETCH_BYTES, Sketch, Wave};
 
-    let wave = Wave { id: Hlc(5), found: Wall(6), sketch: Sketch([9; SKETCH_BYTES]) };
+    let wave = Wave { id: Hlc(5), found: Wall(6), sketch: Sketch([9; SKETCH_BYTES]), is_remote: None };
     let members: Vec<Member> = vec![(Hlc(5), gaggle_base::id::UserId([7; 16]))];
     check("wire-14-waves.txt", vec![sample("Wave", Value::of(&wave)), sample("WavePart", Value::of(&members))]);
 }

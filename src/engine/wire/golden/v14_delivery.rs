@@ -15,8 +15,16 @@ fn delivery_in_version_14_has_its_golden_bytes() {
     let outgoing = || Box::new(Outgoing::new(user, Activity::Move, Vec::new(), Wall(5)));
     let (state, publish_to) = (RelayState::Accepted, Some("i".into()));
     let (uri, handle, suspension, silence) = ("u".into(), "h".into(), SanctionState::ByDomain, SanctionState::Off);
-    let blocked =
-        RemoteAccount { user, uri, handle, suspension, silence, suspended_at_origin: None, unconfirmed: Some(Hlc(5)) };
+    let blocked = RemoteAccount {
+        user,
+        uri,
+        handle,
+        suspension,
+        silence,
+        suspended_at_origin: None,
+        unconfirmed: Some(Hlc(5)),
+        by_server: None,
+    };
     let samples = vec![
         sample("KnownSuspension", (Collection::KnownSuspension, Value::of(&Hlc(5)))),
         sample("RemoteAccount", Value::of(&blocked)),

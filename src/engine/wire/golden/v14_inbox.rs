@@ -21,6 +21,7 @@ fn the_inbox_in_version_14_has_its_golden_bytes() {
         silence: off,
         suspended_at_origin: Some(true),
         unconfirmed: None,
+        by_server: None,
     };
     let post = RemotePost { key: user, updated: None, body: Body::default(), missing_parent: Some(user), update: None };
     let id = PostId { author: user, request: "p".parse().unwrap() };

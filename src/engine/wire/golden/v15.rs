@@ -7,11 +7,15 @@ use gaggle_base::id::RequestId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::DeferredActivity;
+use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Policy};
+use gaggle_protocol::model::users::sanction::{Source, Step};
+use gaggle_protocol::model::users::wave::{SKETCH_BYTES, Sketch, Wave, WaveQuery};
 
 #[test]
 fn locks_have_their_golden_bytes() {
@@ -46,4 +50,28 @@ fn clones_and_deferred_activities_have_their_golden_bytes() {
         sample("DeferredActivity", Value::of(&deferred)),
     ];
     check("wire-15-absence.txt", samples);
+}
+
+#[test]
+fn sanctions_and_waves_have_their_golden_bytes() {
+    let wave = Wave { id: Hlc(5), found: Wall(6), sketch: Sketch([9; SKETCH_BYTES]), is_remote: Some(true) };
+    let id = |step: Step| {
+        let id = step.request_id(&"seed".parse().unwrap());
+        assert_eq!(Step::of(&id, &Value::On), step);
+        id
+    };
+    let samples = vec![
+        sample("Step.Block", id(Step::Impose(Source::Block))),
+        sample("Step.Origin", id(Step::Impose(Source::Origin))),
+        sample("Step.Unblock", id(Step::Unblock)),
+        sample("Step.Revoke", id(Step::Revoke(user()))),
+        sample("Step.Derive", id(Step::Derive)),
+        sample("Task.EndFollows", Value::of(&Task::EndFollows(user(), Hlc(1)))),
+        sample("Action.EndFollows", Value::of(&Action::EndFollows(user(), Hlc(1)))),
+        sample("StandingQuery.Causes", Value::of(&StandingQuery::Causes(vec![user()]))),
+        sample("StandingQuery.FollowCounts", Value::of(&StandingQuery::FollowCounts(vec![user()]))),
+        sample("WaveQuery.SenderPage", Value::of(&WaveQuery::SenderPage(Hlc(2), Some(Hlc(3))))),
+        sample("Wave", Value::of(&wave)),
+    ];
+    check("wire-15-moderation.txt", samples);
 }

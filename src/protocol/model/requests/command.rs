@@ -106,6 +106,10 @@ pub enum Action {
     /// Applies or undoes the next part of a bulk action. Only for operators, since cluster version 14.
     #[n(144)]
     AdvanceBulk(#[n(0)] gaggle_base::id::UserId),
+    /// Ends some follows of a remote account, if a suspension of this time still holds. Only for operators, since
+    /// cluster version 15.
+    #[n(184)]
+    EndFollows(#[n(0)] gaggle_base::id::UserId, #[n(1)] Hlc),
 }
 
 /// A change of a filter's settings. Only the fields that differ are stored, so it undoes no concurrent change of another.
@@ -266,7 +270,8 @@ impl Action {
             Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
             Self::Operations(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
-            Self::Receive(_) | Self::AdvanceBulk(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_) => Vec::new(),
+            Self::Receive(_) | Self::AdvanceBulk(_) | Self::ExpireRemote(..) => Vec::new(),
+            Self::CheckpointInbox(_) | Self::EndFollows(..) => Vec::new(),
         }
     }
 
@@ -295,6 +300,7 @@ impl Action {
     /// receives.
     pub fn is_exempt_from_quota(&self) -> bool {
         matches!(self, Self::DeleteAccount | Self::AdvanceBulk(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
+            || matches!(self, Self::EndFollows(..))
             || matches!(self, Self::Operations(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }

@@ -40,4 +40,10 @@ pub enum StandingQuery {
     /// Those of these accounts that are suspended and locked. Since version 15.
     #[n(8)]
     Locked(#[n(0)] Vec<UserId>),
+    /// The newest causes of each account's sanctions. Since version 15.
+    #[n(9)]
+    Causes(#[n(0)] Vec<UserId>),
+    /// The numbers of follows by and of these accounts. Since version 15.
+    #[n(10)]
+    FollowCounts(#[n(0)] Vec<UserId>),
 }

@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use crate::model::key::key_of;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{RequestId, UserId};
 
 /// The accounts of one action. Its list is stored before the request returns, so this bounds that wait.
 pub const ACCOUNTS_MAX: usize = 100_000;
@@ -98,9 +98,49 @@ pub struct BulkView {
     /// Whether no work remains, of the action or of its undo.
     #[n(5)]
     pub is_finished: bool,
+    /// The number of staff accounts that its undo has not restored, if there are any. A higher role can undo it again.
+    #[n(6)]
+    pub kept: Option<u32>,
 }
 
 /// The key of the part of an action's list that starts at this position.
 pub fn part_key(action: UserId, start: u32) -> UserId {
     key_of(format!("{action} {start}"))
+}
+
+/// One of the two passes over an action's accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pass {
+    Apply,
+    Undo,
+}
+
+impl Pass {
+    fn prefix(self) -> &'static str {
+        match self {
+            Self::Apply => "bulk-",
+            Self::Undo => "undo-",
+        }
+    }
+
+    /// The id of one of its writes. It is the same on every host, so repeated writes merge into the earliest.
+    #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
+    pub fn request_id(self, action: UserId, label: &[u8]) -> RequestId {
+        format!("{}{action}-{:.24}", self.prefix(), key_of(label).to_string()).parse().expect("a derived id is valid")
+    }
+
+    /// The action whose pass has made the write with this id.
+    pub fn action_of(self, id: &RequestId) -> Option<UserId> {
+        id.as_str().strip_prefix(self.prefix())?.split_once('-')?.0.parse().ok()
+    }
+
+    /// The id of the write that a write of an undo takes back.
+    pub(super) fn undone_write(id: &RequestId) -> Option<String> {
+        Self::Undo.action_of(id).map(|_| id.as_str().replacen(Self::Undo.prefix(), Self::Apply.prefix(), 1))
+    }
+
+    /// The key of its position. Each position is written under an id of its own, so the last write is the highest.
+    pub fn progress_key(self, action: UserId) -> UserId {
+        key_of(format!("{}{action}", self.prefix()))
+    }
 }

@@ -11,6 +11,7 @@ pub mod inbox;
 pub mod metrics;
 pub mod personal;
 pub mod preferences;
+pub mod sanction;
 pub mod selection;
 pub mod site_notice;
 pub mod standing;

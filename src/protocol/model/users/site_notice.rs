@@ -77,7 +77,7 @@ pub enum Subject {
         #[n(3)]
         following: u32,
     },
-    /// So many new accounts have sent nearly the same post.
+    /// So many new accounts have begun a spam wave.
     #[n(4)]
     Wave {
         #[n(0)]
@@ -114,7 +114,7 @@ pub struct NoticeView {
     pub key: UserId,
     #[n(1)]
     pub subject: Subject,
-    /// The name of the account that is reported, signs up or appeals. Empty for other subjects.
+    /// The name of the account that is reported, signs up or appeals, or the id of a wave's case. Otherwise empty.
     #[n(2)]
     pub about: String,
     /// Whether a sign-up or a report awaits a decision.
@@ -144,7 +144,7 @@ impl NoticeView {
                 ("Follows were cut", format!("{target} (followers: {followers}, followed accounts: {following})"))
             }
             Subject::Wave { accounts } => {
-                ("Possible spam wave", format!("At least {accounts} new accounts sent nearly the same post"))
+                ("Possible spam wave", format!("New accounts that sent the same unsolicited post so far: {accounts}"))
             }
             Subject::Appeal { .. } => ("New appeal", format!("{about} appeals against a decision")),
         }

@@ -1,4 +1,4 @@
-//! Spam waves: nearly identical posts by several new accounts.
+//! Spam waves: one link, picture or advertisement that new accounts send to many who did not ask for it.
 
 use minicbor::{Decode, Encode};
 use serde::Serialize;
@@ -10,7 +10,7 @@ use gaggle_base::time::{Hlc, Wall};
 /// The number of hash functions in a sketch.
 pub const SKETCH_BYTES: usize = 64;
 
-/// A MinHash signature of a text, with one byte for each hash function.
+/// A MinHash signature of a text, a link or a picture, with one byte for each hash function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
 pub struct Sketch(#[cbor(n(0), with = "minicbor::bytes")] pub [u8; SKETCH_BYTES]);
@@ -27,6 +27,9 @@ pub struct Wave {
     pub found: Wall,
     #[n(2)]
     pub sketch: Sketch,
+    /// Set if its first senders were all remote. A member who passes it on then does not join it. Since version 15.
+    #[n(3)]
+    pub is_remote: Option<bool>,
 }
 
 /// The key by which a notice, a dismissal and bulk actions refer to a wave.
@@ -37,7 +40,65 @@ pub fn subject(wave: Hlc) -> UserId {
 /// A post of a wave: its timestamp and its author.
 pub type Member = (Hlc, UserId);
 
-/// A post that may belong to a wave.
+/// The key of the dismissal that leaves one sender out of a wave.
+pub fn exception(wave: Hlc, sender: UserId) -> UserId {
+    key_of(format!("wave {} {sender}", wave.0))
+}
+
+/// An unsolicited post of a newcomer that has a payload. Accounts, threads and links appear as short hashes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Contact {
+    #[n(0)]
+    pub at: Hlc,
+    #[n(1)]
+    pub author: UserId,
+    #[n(2)]
+    pub date: Wall,
+    #[n(3)]
+    pub is_remote: bool,
+    /// Whether it replies to another account, or quotes one.
+    #[n(4)]
+    pub is_reply: bool,
+    #[n(5)]
+    pub thread: u32,
+    /// Those who did not ask for it. There are none if a local account addresses only the public.
+    #[n(6)]
+    pub recipients: Vec<u32>,
+    #[n(7)]
+    pub features: Vec<Feature>,
+}
+
+/// Something by which a post can match others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Feature {
+    #[n(0)]
+    pub kind: FeatureKind,
+    #[n(1)]
+    pub sketch: Sketch,
+    /// The link, address or picture that it is or advertises.
+    #[n(2)]
+    pub payload: u32,
+}
+
+/// What a feature is, which decides how much a match says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum FeatureKind {
+    /// The words beside a link or an address.
+    #[n(0)]
+    Text,
+    /// A link or a picture with hardly any words.
+    #[n(1)]
+    Bare,
+    /// What ordinary posts share more often: a payload among the sender's own words, or only the domain of a bare link.
+    #[n(2)]
+    Weak,
+}
+
+/// The text of a [`Contact`], for the detector of release 822c9c7a.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct Candidate {
@@ -69,7 +130,7 @@ pub struct Cursor {
 pub struct Scan {
     #[n(0)]
     pub candidates: Vec<Candidate>,
-    /// The stored waves, and whether each is dismissed. They are omitted if there are no candidates.
+    /// The stored waves, and whether each is dismissed. They are omitted if there are no contacts.
     #[n(1)]
     pub waves: Vec<(Wave, bool)>,
     #[n(2)]
@@ -79,6 +140,12 @@ pub struct Scan {
     /// Whether the cluster filters the posts of waves.
     #[n(4)]
     pub is_holding: bool,
+    /// An older primary omits this and the next.
+    #[n(5)]
+    pub contacts: Option<Vec<Contact>>,
+    /// The payloads that established members have published themselves.
+    #[n(6)]
+    pub shared: Option<Vec<u32>>,
 }
 
 /// What staff have decided about a case.
@@ -127,6 +194,26 @@ pub struct Case {
     pub is_held: bool,
 }
 
+/// An account in a case.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct Sender {
+    #[n(0)]
+    pub user: UserId,
+    #[n(1)]
+    pub name: String,
+    #[n(2)]
+    pub posts: u64,
+    /// The start of one of its posts, if the caller may read any.
+    #[n(3)]
+    pub text: Option<String>,
+    #[n(4)]
+    pub is_left_out: bool,
+    #[n(5)]
+    pub is_suspended: bool,
+}
+
 /// Which cases are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -150,4 +237,7 @@ pub enum WaveQuery {
     Senders(#[n(0)] Hlc),
     #[n(2)]
     Scan(#[n(0)] Cursor, #[n(1)] Wall),
+    /// Since version 15.
+    #[n(3)]
+    SenderPage(#[n(0)] Hlc, #[n(1)] Option<Hlc>),
 }

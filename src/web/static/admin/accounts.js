@@ -27,9 +27,18 @@ import { Listing, ServerLink, attempt } from "./parts.js";
  * @property {boolean} silenced
  * @property {boolean} suspended
  * @property {boolean} [locked_out] Absent in reports.
+ * @property {{ type: keyof typeof CAUSES, action: string, by: string | null, text: string }[]} [causes] Absent in reports.
  * @property {{ name: string }} role
  * @property {import("../lib/entities.js").Account & { statuses_count: number }} account
  */
+
+const CAUSES = {
+  decision: t("Decision of the staff"),
+  bulk_action: t("Bulk action"),
+  wave: t("Spam wave"),
+  domain_block: t("Rule for its server"),
+  own_server: t("Decision of its own server"),
+};
 
 /** @type {(account: { role: { name: string } }) => number} */
 const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
@@ -105,8 +114,11 @@ function measuresFor({ of, reportId }) {
     done: t("@{name} is deleted.", { name }),
     send: () => remove(path),
   };
-  const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: t("@{name} is no longer silenced.", { name }), send: () => post(`${path}/unsilence`) };
-  const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/unsuspend`) };
+  /** @type {(action: string, lifted: string) => string} */
+  const outcome = (action, lifted) =>
+    of.causes?.some((cause) => cause.action === action && ["domain_block", "own_server"].includes(cause.type)) ? t("@{name} stays restricted because of its server.", { name }) : lifted;
+  const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: outcome("silence", t("@{name} is no longer silenced.", { name })), send: () => post(`${path}/unsilence`) };
+  const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: outcome("suspend", t("@{name} is active again.", { name })), send: () => post(`${path}/unsuspend`) };
   const lock = {
     name: "lock",
     sign: "block",
@@ -209,6 +221,7 @@ export function renderAccount(account, reload) {
       </p>
       <p class="acct">${t("Joined {date}", { date: shortTime(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>
       <p class="hint admin-actions">${sourcesOf(account).filter(Boolean)}</p>
+      ${account.causes?.map(({ type, by, text }) => html`<p class="hint">${CAUSES[type]}${by && html` · <bdi>@${by}</bdi>`}${text && html` · <bdi>${text}</bdi>`}</p>`)}
       ${account.invite_request && html`<p dir="auto">${account.invite_request}</p>`}
     </div>
     ${items.length > 0 && html`<${Menu} label=${t("Actions for @{name}", { name: username })} items=${items} />`}

@@ -9,12 +9,13 @@ import { repeatWhileVisible } from "../lib/refresh.js";
 import { focusTitle } from "../site/site.js";
 import { shortTime } from "../time.js";
 import { renderAccount } from "./accounts.js";
+import { FollowCounts } from "./follow-counts.js";
 import { Action, attempt, useLoaded } from "./parts.js";
 
 const ACTIONS = "/api/gaggle/admin/bulk_actions";
 const REREAD_EVERY = 1_000;
 
-/** @typedef {{ id: string, type: string, text: string, created_at: string, total: number, done: number, undone: boolean, finished: boolean }} BulkAction */
+/** @typedef {{ id: string, type: string, text: string, created_at: string, total: number, done: number, undone: boolean, finished: boolean, kept: number }} BulkAction */
 
 /**
  * @typedef {object} Selection
@@ -32,7 +33,7 @@ const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Uns
 const TYPES = { "": ["silence", "suspend"], pending: ["reject"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
 
 /** @type {(action: BulkAction, onChange: () => unknown) => unknown} */
-function actionRow({ id, type, text, created_at: at, total, done, undone, finished }, onChange) {
+function actionRow({ id, type, text, created_at: at, total, done, undone, finished, kept }, onChange) {
   const end = undone ? "undone" : "finished";
   return html`<div class="admin-bulk" key=${id} data-bulk=${finished ? end : "running"}>
     <p>
@@ -40,7 +41,8 @@ function actionRow({ id, type, text, created_at: at, total, done, undone, finish
       <span class="acct">${shortTime(at)}${text && html` · <bdi>${text}</bdi>`}</span>
     </p>
     ${!finished && html`<progress aria-label=${undone ? t("Undo") : LABELS[type]} value=${done} max=${total} />`}
-    ${!undone && html`<${Action} name="undo-bulk" send=${() => post(`${ACTIONS}/${id}/undo`)} done=${t("Saved.")} onDone=${onChange}>${t("Undo")}<//>`}
+    ${kept > 0 && html`<p>${t("Staff accounts that only a higher role can restore: {count}", { count: kept })}</p>`}
+    ${(!undone || kept > 0) && html`<${Action} name="undo-bulk" send=${() => post(`${ACTIONS}/${id}/undo`)} done=${t("Saved.")} onDone=${onChange}>${t("Undo")}<//>`}
   </div>`;
 }
 
@@ -75,11 +77,13 @@ function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
   /** @param {string} type */
   const act = (type) => (all && !parameters ? confirm(t("No filter is set. Apply this to every account?"), LABELS[type], () => send(type)) : send(type));
   const types = TYPES[new URLSearchParams(parameters).get("status") ?? ""] ?? TYPES[""];
+  const named = [parameters, all ? `max_id=${all.max_id}` : "", ...ids.map((id) => `${all ? "except_ids" : "account_ids"}[]=${id}`)].join("&");
   return html`<div class="form admin-bar">
     <div class="admin-actions">
       <button class="quiet-button" data-action="select-all" onClick=${all ? () => select(NOTHING) : selectAll}>${all ? t("Select none") : t("Select all that match")}</button>
       <span role="status">${count > 0 && t("Selected: {count}", { count })}</span>
     </div>
+    ${count > 0 && types.includes("suspend") && html`<${FollowCounts} path="/api/gaggle/admin/selection?${named}" />`}
     ${count > 0 && types.includes("suspend") && html`<label>${t("Message to the users (optional)")} <input ref=${message} name="bulk-reason" maxlength="500" dir="auto" /></label>`}
     ${count > 0 && html`<div class="admin-actions">${types.map((type) => html`<button class="button danger" data-action="bulk-${type}" disabled=${isBusy} onClick=${() => act(type)}>${LABELS[type]}</button>`)}</div>`}
   </div>`;

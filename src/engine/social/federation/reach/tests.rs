@@ -11,9 +11,7 @@ use crate::social::counts;
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Recipient;
-use gaggle_protocol::model::federation::{
-    Activity, DOMAIN_SANCTION, FederationQuery, Page, Received, RemoteAccount, Toggle,
-};
+use gaggle_protocol::model::federation::{Activity, FederationQuery, Page, Received, RemoteAccount, Toggle};
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, operator_key};
@@ -179,7 +177,7 @@ fn block_in_partition() -> (Host, Host) {
     let (mut first, mut second) = (upgraded(connected_at_13()), upgraded(current("b", None)));
     second.pull(&first);
     second.requests = 1_000;
-    let (id, op) = (format!("{DOMAIN_SANCTION}1"), sanction(Collection::Suspend, &EVE.handle(), Value::On));
+    let (id, op) = ("domain-1", sanction(Collection::Suspend, &EVE.handle(), Value::On));
     let request =
         OperationRequest::from_parts(operator_key(), id.parse().unwrap(), op, first.rules.clone(), Scope::All);
     assert!(matches!(first.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
