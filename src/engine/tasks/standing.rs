@@ -32,7 +32,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
             Task::AnnounceSeverance(Severance { cause: Cause::OwnBlock, account: entry.user, domain, at: entry.hlc })
         }
         (Collection::Suspend, RecordKey::Account(account))
-            if Step::of(&entry.request, &record.value) == Step::Impose(Source::Block) =>
+            if Step::of(&entry.request, record.value == Value::On) == Step::Impose(Source::Block) =>
         {
             Task::AnnounceSeverance(site_block(view, *account, entry.hlc)?)
         }

@@ -139,7 +139,7 @@ fn unknown_parameter(sent: &Sent) -> Option<&String> {
 fn check_filter(filter: &Filter, selection: &Selection, range: TimeRange, sent: &[String]) -> ApiResult<()> {
     let is_unfiltered = *selection == Selection { now: selection.now, ..Selection::default() };
     if is_unfiltered && !filter.is_pending() && range.before.or(range.after).is_none() {
-        return Err(ApiError::invalid("all=true needs a filter or max_id"));
+        return Err(ApiError::invalid("all=true needs a filter that is not empty, or max_id"));
     }
     let texts = [&selection.filter.name, &selection.filter.display_name, &selection.email];
     if texts.iter().any(|text| text.as_deref() == Some("")) {

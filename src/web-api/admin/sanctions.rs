@@ -10,6 +10,7 @@ use crate::common::deletion;
 use gaggle_base::convert;
 use gaggle_base::error::Reason;
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
+use gaggle_client::v2::sanction::Source;
 use gaggle_client::v2::strike::{Measure, Strike};
 use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of, reads};
 use gaggle_web::compat;
@@ -144,9 +145,11 @@ async fn suspension(
         // The e-mail would invite the user to log in, and its address may be a thief's.
         (Some(true), _) => (Some("lock_account"), set_lock(Value::On), (!is_suspended).then(|| strike.mailed(None))),
         (Some(false), true) => {
-            // A second strike would need a second appeal.
+            // A second strike would need a second appeal. But that of a bulk action ends with its undo.
             let causes = staff.operator().read(reads::standing::causes(vec![profile.user])).await?.concat();
-            let has_strike = causes.iter().any(|cause| cause.measure == Measure::Suspend && cause.strike.is_some());
+            let has_strike = causes
+                .iter()
+                .any(|one| (one.measure, one.source) == (Measure::Suspend, Source::Decision) && one.strike.is_some());
             (
                 Some("unlock_account"),
                 set_lock(Value::Off),
@@ -157,7 +160,8 @@ async fn suspension(
         (None, true) => (None, None, None),
         (Some(false) | None, false) => (None, None, Some(strike)),
     };
-    let mut ops = Vec::from_iter([set(Collection::Suspend, profile, Value::On)].into_iter().chain(lock));
+    let cause = (change != Some("unlock_account")).then(|| set(Collection::Suspend, profile, Value::On));
+    let mut ops = Vec::from_iter(cause.into_iter().chain(lock));
     if let Some(strike) = strike {
         ops.extend(notice(staff, profile, strike).await?);
     }

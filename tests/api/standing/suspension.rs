@@ -16,6 +16,8 @@ use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::samples::media as samples;
 
+const BULK: &str = "/api/gaggle/admin/bulk_actions";
+
 /// The browser's session, for requests with binary bodies.
 fn session(site: &Site, user: &Browser) -> App {
     App::at(vec![site.gateway()], user.cookie.split_once('=').unwrap().1)
@@ -121,17 +123,29 @@ async fn a_lock_lasts_as_long_as_its_suspension() {
         assert_eq!(is_locked(&site, &mut ann, &mut eve), lock);
     }
     unsuspend(&mut ann, &eve_id);
+    let bulk = |ann: &mut Browser, kind: &str| {
+        let id = text(&ann.post(BULK, json!({"type": kind, "account_ids": [eve_id]})).ok()["id"]);
+        eventually("the bulk action", || (ann.get(&format!("{BULK}/{id}")).ok()["done"] == 1).then_some(()));
+        format!("{BULK}/{id}/undo")
+    };
     for flags in [&[][..], &["--lock"]] {
         site.gaggle(&[&["suspend", "eve", "--json"], flags].concat()).await.json();
         assert_eq!(is_locked(&site, &mut ann, &mut eve), !flags.is_empty());
-
-        let order = json!({"type": "unsuspend", "account_ids": [eve_id]});
-        let bulk = text(&ann.post("/api/gaggle/admin/bulk_actions", order).ok()["id"]);
-        eventually("the bulk action", || eve.is_logged_in().then_some(()));
-        ann.post(&format!("/api/gaggle/admin/bulk_actions/{bulk}/undo"), json!({})).ok();
+        let undo = bulk(&mut ann, "unsuspend");
+        assert_eq!(eve.is_logged_in(), flags.is_empty(), "no bulk action opens a stolen account");
+        ann.post(&undo, json!({})).ok();
         eventually("its undo", || (!eve.is_logged_in()).then_some(()));
         assert_eq!(is_locked(&site, &mut ann, &mut eve), !flags.is_empty(), "the undo restores the same state");
     }
+
+    unsuspend(&mut ann, &eve_id);
+    let undo = bulk(&mut ann, "suspend");
+    for lock in [true, false] {
+        ann.post(&action, json!({"type": "suspend", "lock": lock})).ok();
+    }
+    ann.post(&undo, json!({})).ok();
+    eventually("one cause", || ann.get("/api/v2/admin/accounts?username=eve").ok()[0]["causes"][1].as_null());
+    assert!(!is_locked(&site, &mut ann, &mut eve), "an undo does not lock it again");
 }
 
 #[tokio::test(flavor = "multi_thread")]

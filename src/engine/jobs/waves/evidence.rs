@@ -4,7 +4,6 @@
 //! seven strangers has begun seven. When in doubt, there is no wave.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use crate::social::waves::sketch::agreement;
 use gaggle_protocol::model::users::wave::{Contact, Feature, FeatureKind};
@@ -21,7 +20,8 @@ const REPEATS_MAX: usize = 4;
 /// One feature of a post.
 #[derive(Clone)]
 pub(super) struct Sighting {
-    pub(super) post: Arc<Contact>,
+    /// The post, without its other features.
+    pub(super) post: Contact,
     pub(super) feature: Feature,
 }
 

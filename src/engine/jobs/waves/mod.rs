@@ -6,7 +6,6 @@ mod tests;
 mod window;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::sync::Arc;
 
 use crate::social::waves::sketch::{agreement, consensus};
 use crate::social::waves::stored::{self, covers};
@@ -78,8 +77,8 @@ impl WaveDetector {
             }
             return None;
         }
-        let post = Arc::new(post);
-        let sightings = post.features.iter().map(|feature| Sighting { post: Arc::clone(&post), feature: *feature });
+        let with_only = |feature| Contact { features: vec![feature], ..post.clone() };
+        let sightings = post.features.iter().map(|feature| Sighting { post: with_only(*feature), feature: *feature });
         let found = Vec::from_iter(sightings.filter_map(|sighting| self.on_sighting(sighting)));
         // An edit must not replace the wave that an earlier version of its post has completed.
         let is_new = self.waves.iter().all(|(known, _)| known.id != post.at);

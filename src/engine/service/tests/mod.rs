@@ -14,6 +14,7 @@ mod merge;
 mod pages;
 mod portability;
 mod salvage;
+mod sanctions;
 mod snapshot;
 mod sweep;
 mod trim;

@@ -146,7 +146,9 @@ impl Part<'_> {
 
     fn lift(&mut self, collection: Collection, user: UserId) {
         let history = History::load(self.view.rows, collection, user);
-        if history.by_staff_since().is_some() && self.later_decision(&history).is_none() {
+        // A thief may still have its password.
+        let is_stolen = collection == Collection::Suspend && moderation::lock::is_set(self.view.rows, user, &history);
+        if history.by_staff_since().is_some() && self.later_decision(&history).is_none() && !is_stolen {
             self.push(operator_id(), collection, RecordKey::Account(user), Value::Off);
         }
     }

@@ -25,7 +25,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
-use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
+use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::users::sanction::Step;
 
 /// How long a suspended account's follows can be restored at most.
@@ -63,7 +63,7 @@ pub(crate) fn before(cx: Context<'_>, entry: &Entry, activities: &[Outgoing]) ->
     if let Payload::Record(Record { collection: Collection::Suspend, key: RecordKey::Account(user), value, .. }) =
         &entry.payload
         && (cx.version < capability::SANCTION_CAUSES && cx.user != *user && !cx.is_import())
-        && matches!(Step::of(cx.id, value), Step::Impose(source) if source.is_staff())
+        && matches!(Step::of(cx.id, *value == Value::On), Step::Impose(source) if source.is_staff())
         && names::is_remote(cx.rows, *user)
     {
         return follows_of(cx.view(), *user);

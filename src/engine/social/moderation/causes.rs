@@ -5,7 +5,7 @@
 //!
 //! So each write of the toggle is a [`Step`], compaction keeps them all, and [`History::causes`] replays them by timestamp.
 //! It depends on nothing else, so hosts with the same writes agree. Reads use only the toggle, which
-//! [`settle`](crate::social::sanctions::settle) keeps equal to the result. `sanctions/tests/model.rs` checks that.
+//! [`settle`](crate::social::sanctions::settle) keeps equal to the result. A model test checks that.
 
 use std::collections::BTreeSet;
 
@@ -59,7 +59,7 @@ impl History {
             records::newest_writes(rows, operator_id(), &RecordKey::Account(user).subject(collection), WRITES_MAX);
         let mut writes = Vec::from_iter(stored.into_iter().rev().map(|(at, row)| {
             let id = &row.cause.request;
-            Write { at, key: key_of(id.as_str()), step: Step::of(id, &row.record.value), is_on: row.is_on() }
+            Write { at, key: key_of(id.as_str()), step: Step::of(id, row.is_on()), is_on: row.is_on() }
         }));
         // A bulk action lifts only what holds, so an earlier release has compacted the decision before this one.
         if let Some(&Write { at, key, step: Step::Lift(Source::Bulk(_)), .. }) = writes.first() {

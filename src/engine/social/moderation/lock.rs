@@ -18,6 +18,11 @@ pub(crate) fn is_locked(rows: &dyn Rows, user: UserId) -> bool {
         return false;
     }
     let history = History::load(rows, Collection::Suspend, user);
-    let lock = records::last(rows, operator_id(), Collection::SuspensionLock, &account);
-    lock.is_some_and(|(at, row)| row.is_on() && Some(at.hlc) >= history.by_staff_since()) || !history.is_explained(rows)
+    is_set(rows, user, &history) || !history.is_explained(rows)
+}
+
+/// Whether staff have locked an account during the suspension with this history.
+pub(crate) fn is_set(rows: &dyn Rows, user: UserId, history: &History) -> bool {
+    let lock = records::last(rows, operator_id(), Collection::SuspensionLock, &RecordKey::Account(user));
+    lock.is_some_and(|(at, row)| row.is_on() && Some(at.hlc) >= history.by_staff_since())
 }

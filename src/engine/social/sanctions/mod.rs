@@ -42,7 +42,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 fn changes_causes(cx: Context<'_>, record: &Record) -> Option<bool> {
     let RecordKey::Account(user) = record.key else { return None };
     let newest = || History::load(cx.rows, record.collection, user).causes().last().map(|cause| cause.source);
-    let is_stored = match Step::of(cx.id, &record.value) {
+    let is_stored = match Step::of(cx.id, record.value == Value::On) {
         _ if cx.user != operator_id() => false,
         Step::Impose(source) => (source, cx.intent) == (Source::Decision, Intent::Act) || newest() != Some(source),
         Step::Unblock | Step::Revoke(_) => true,

@@ -1,9 +1,5 @@
 //! Silenced and warned accounts, and the count of removed posts.
 
-mod causes;
-mod follows;
-mod model;
-
 use crate::service::commit::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, current_club, new_post, reply};
 use crate::service::testing::host::{Host, refused, user};

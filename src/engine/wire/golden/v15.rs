@@ -57,7 +57,7 @@ fn sanctions_and_waves_have_their_golden_bytes() {
     let wave = Wave { id: Hlc(5), found: Wall(6), sketch: Sketch([9; SKETCH_BYTES]), is_remote: Some(true) };
     let id = |step: Step| {
         let id = step.request_id(&"seed".parse().unwrap());
-        assert_eq!(Step::of(&id, &Value::On), step);
+        assert_eq!(Step::of(&id, true), step);
         id
     };
     let samples = vec![

@@ -6,8 +6,7 @@
 use minicbor::{Decode, Encode};
 
 use super::bulk::Pass;
-use crate::model::record::{Value, key_of};
-use crate::model::requests::credentials::derived_id;
+use crate::model::key::key_of;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Wall;
 
@@ -61,8 +60,9 @@ pub enum Step {
 
 impl Step {
     /// The meaning of a write.
-    pub fn of(id: &RequestId, value: &Value) -> Self {
-        let (text, is_on) = (id.as_str(), *value == Value::On);
+    #[expect(clippy::fn_params_excessive_bools, reason = "the value of a toggle")]
+    pub fn of(id: &RequestId, is_on: bool) -> Self {
+        let text = id.as_str();
         let hash = |prefix: &str| text.strip_prefix(prefix)?.trim_start_matches('-').split('-').next()?.parse().ok();
         let by_staff = Pass::Apply.action_of(id).map_or(Source::Decision, Source::Bulk);
         match (hash(REVOKE), Pass::undone_write(id)) {
@@ -84,17 +84,17 @@ impl Step {
     /// The request id for this step. `seed` distinguishes it from equal steps; for those of staff it is the id.
     #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
     pub fn request_id(self, seed: &RequestId) -> RequestId {
-        let hash = key_of(seed.as_str());
-        let prefix = match self {
+        let hash = key_of(seed.as_str()).to_string();
+        let id = match self {
             Self::Impose(Source::Decision | Source::Bulk(_)) | Self::Lift(_) => return seed.clone(),
-            Self::Derive => return derived_id(DERIVED, hash),
-            Self::Reset(_) => return derived_id(BLOCK.trim_end_matches('-'), hash),
-            Self::Impose(Source::Block) => BLOCK.to_owned(),
-            Self::Impose(Source::Origin) => ORIGIN.to_owned(),
-            Self::Unblock => UNBLOCK.to_owned(),
-            Self::Revoke(step) => format!("{REVOKE}{step}-"),
+            Self::Derive => format!("{DERIVED}-{hash}"),
+            Self::Reset(_) => format!("{BLOCK}{hash}"),
+            Self::Impose(Source::Block) => format!("{BLOCK}{hash:.24}"),
+            Self::Impose(Source::Origin) => format!("{ORIGIN}{hash:.24}"),
+            Self::Unblock => format!("{UNBLOCK}{hash:.24}"),
+            Self::Revoke(step) => format!("{REVOKE}{step}-{hash:.24}"),
         };
-        format!("{prefix}{:.24}", hash.to_string()).parse().expect("a derived id is valid")
+        id.parse().expect("a derived id is valid")
     }
 }
 

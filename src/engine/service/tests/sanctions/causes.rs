@@ -5,8 +5,10 @@ use crate::service::testing::club::BOB;
 use crate::service::testing::federation::EVE;
 use crate::service::testing::host::user;
 use crate::service::testing::staff::{hosts, suspension};
+use crate::social::context::Source as Sender;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::bulk::Measure;
 use gaggle_protocol::model::users::sanction::{Source, Step};
 
@@ -65,5 +67,19 @@ fn the_writes_of_earlier_releases_keep_their_meaning() {
             ));
             assert_eq!(host.suspends(EVE.id()), is_on, "{row}: {write}");
         }
+    }
+}
+
+#[test]
+fn a_rejection_of_sign_ups_can_be_undone_until_their_passwords_are_erased() {
+    const APPLICANT: u8 = 9;
+    for (days, is_undone) in [(1, true), (10, false)] {
+        let [mut host, _] = hosts();
+        host.rules.source = Sender::Door;
+        let id = host.timed_id();
+        host.request(APPLICANT, id.as_str(), Operation::set_password("password").unwrap()).unwrap();
+        let action = host.bulk(None, Measure::Reject, &[user(APPLICANT)]);
+        host.compact_after(days);
+        assert_eq!(host.undo_bulk(None, action), is_undone);
     }
 }
