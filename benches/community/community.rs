@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::cluster::{Cluster, HOSTS};
 use crate::habits::{Habits, VOCABULARY, word};
-use crate::http::Request;
-use crate::load::{Cost, Load, Random, Streams};
+use crate::http::{Connection, Request};
+use crate::load::{Cost, Load, Random, Streams, WarmUp};
 use crate::report::Report;
 use crate::seed::account_id;
 use crate::upkeep::{self, Task};
@@ -14,22 +14,30 @@ use crate::{Options, Result};
 const CLIENTS: usize = 64;
 /// The clients while one kind of request is measured. More would reach the rate limits of a small community.
 const CLIENTS_OF_ONE_KIND: usize = 6;
+/// Fewer returning readers would reach their rate limits.
+const RETURNING_MIN: u64 = 300;
+/// The accounts whose first home timeline after a start is measured.
+const FIRST_READERS: u64 = 20;
 
-/// Builds a request of an account, given the ids of another account and of a post.
-type Build = fn(u64, u128, u64) -> Request;
+/// Builds a request of an account, given the ids of another account, of any post and of a recent one.
+type Build = fn(u64, u128, [u64; 2]) -> Request;
 
-/// Each kind of request, with its share of 100.
-const KINDS: [(&str, u64, Build); 10] = [
-    ("home", 50, |me, _, _| Request::home(me)),
+/// Each kind of request, with its share of 100. A poll has none: it waits for late posts by design, which would hide every
+/// other latency.
+const KINDS: [(&str, u64, Build); 13] = [
+    ("home", 40, |me, _, _| Request::home(me)),
+    ("home, older", 10, |me, _, [post, _]| Request::get(me, &format!("/api/v1/timelines/home?limit=20&max_id={post}"))),
+    ("home, poll", 0, |me, _, [_, recent]| Request::get(me, &format!("/api/v1/timelines/home?since_id={recent}"))),
+    ("local", 0, |me, _, _| Request::get(me, "/api/v1/timelines/public?local=true")),
     ("notifications", 10, |me, _, _| Request::get(me, "/api/v1/notifications?limit=20")),
     ("profile", 8, |me, other, _| Request::get(me, &format!("/api/v1/accounts/{other}/statuses?limit=20"))),
-    ("status", 5, |me, _, post| Request::get(me, &format!("/api/v1/statuses/{post}"))),
-    ("thread", 7, |me, _, post| Request::get(me, &format!("/api/v1/statuses/{post}/context"))),
+    ("status", 5, |me, _, [post, _]| Request::get(me, &format!("/api/v1/statuses/{post}"))),
+    ("thread", 7, |me, _, [post, _]| Request::get(me, &format!("/api/v1/statuses/{post}/context"))),
     ("post", 7, |me, _, _| Request::publish(me)),
-    ("like", 10, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/favourite"), "")),
-    ("boost", 1, |me, _, post| Request::post(me, &format!("/api/v1/statuses/{post}/reblog"), "")),
+    ("like", 10, |me, _, [post, _]| Request::post(me, &format!("/api/v1/statuses/{post}/favourite"), "")),
+    ("boost", 1, |me, _, [post, _]| Request::post(me, &format!("/api/v1/statuses/{post}/reblog"), "")),
     ("follow", 2, |me, other, _| Request::post(me, &format!("/api/v1/accounts/{other}/follow"), "")),
-    ("search", 0, |me, _, post| {
+    ("search", 0, |me, _, [post, _]| {
         Request::get(me, &format!("/api/v2/search?type=statuses&q={}", word(post % (VOCABULARY - 1))))
     }),
 ];
@@ -74,6 +82,9 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
     let mut results = Results { accounts: count, costs: Vec::new(), rates: None, errors: 0 };
+    if !options.idle {
+        first_reads(&cluster, habits).await?;
+    }
     for (name, _, build) in KINDS.into_iter().filter(|_| !options.idle) {
         eprintln!("measuring: {name}");
         let next = move |random: &mut Random| request(random, habits, build);
@@ -87,6 +98,18 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
         (results.rates, results.errors) = ((!options.idle).then_some(rates), report.errors);
     }
     Ok(results)
+}
+
+/// Prints the pages that home timelines take from the disk while all caches are empty.
+async fn first_reads(cluster: &Cluster, habits: Habits) -> Result<()> {
+    let (mut connection, before) = (Connection::open(cluster.gateways[0]).await?, cluster.pages_read());
+    for number in 0..FIRST_READERS {
+        if connection.call(&Request::home(habits.active(number))).await? != 200 {
+            return Err("a first read failed".into());
+        }
+    }
+    println!("pages of a first home timeline: {:.0}", (cluster.pages_read() - before) / FIRST_READERS as f64);
+    Ok(())
 }
 
 async fn mixed(
@@ -103,7 +126,11 @@ async fn mixed(
     };
     let clients = if options.idle { 0 } else { CLIENTS };
     let mut start = |cluster: &Cluster, interval| Load::paced(cluster, (clients, interval), random, next);
-    report.phase("warm-up", cluster, start(cluster, Duration::ZERO).end_in(duration)).await?;
+    let mut warm_up = WarmUp::new(cluster);
+    while warm_up.continues(
+        cluster,
+        report.phase("warm-up", cluster, start(cluster, Duration::ZERO).end_in(duration / 4)).await?,
+    ) {}
     let steady = report.phase("three hosts", cluster, start(cluster, Duration::ZERO).end_in(duration)).await?;
     let half_rate = Duration::from_secs_f64(2.0 * CLIENTS as f64 / steady.max(1.0));
     if !options.upkeep.is_empty() {
@@ -134,7 +161,13 @@ async fn mixed(
 
 fn request(random: &mut Random, habits: Habits, build: Build) -> Request {
     let (accounts, posts, is_remote) = (habits.accounts, habits.posts(), habits.population().is_remote);
-    let me = habits.active(random.below(habits.active_count()));
+    // Four of five requests come from the tenth of the active accounts that keeps returning.
+    let stride = if random.below(5) == 0 { 1 } else { (habits.active_count() / RETURNING_MIN).clamp(1, 10) };
+    let me = habits.active(random.below(habits.active_count() / stride) * stride);
     let other = std::iter::repeat_with(|| random.rank(accounts)).find(|one| *one != me && !is_remote(*one));
-    build(me, account_id(other.unwrap_or(0)), habits.status_id(posts - 1 - random.rank(posts)))
+    build(
+        me,
+        account_id(other.unwrap_or(0)),
+        [random.rank(posts), posts / 10_000].map(|age| habits.status_id(posts - 1 - age)),
+    )
 }

@@ -144,6 +144,26 @@ pub(crate) struct Cost {
     pub(crate) pages: f64,
 }
 
+/// Equal rounds of load, until the pages that a request reads from the disk have levelled off.
+pub(crate) struct WarmUp {
+    pages: f64,
+    /// The pages per request in each round.
+    rounds: Vec<f64>,
+}
+
+impl WarmUp {
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        Self { pages: cluster.pages_read(), rounds: Vec::new() }
+    }
+
+    /// Whether a further round must follow one with this rate: unless the last two have saved less than a fifth.
+    pub(crate) fn continues(&mut self, cluster: &Cluster, rate: f64) -> bool {
+        let before = std::mem::replace(&mut self.pages, cluster.pages_read());
+        self.rounds.push((self.pages - before) / rate.max(1.0));
+        self.pages > before && self.rounds.last_chunk().is_none_or(|[earlier, _, last]| *last < 0.8 * earlier)
+    }
+}
+
 impl Load {
     pub(crate) fn start(
         cluster: &Cluster,
@@ -183,7 +203,9 @@ impl Load {
         random: &mut Random,
         next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
     ) -> Result<Cost> {
-        Self::start(cluster, (clients, duration / 4), random, next).finish(cluster).await?;
+        let mut warm_up = WarmUp::new(cluster);
+        let mut round = || Self::start(cluster, (clients, duration / 4), random, next).finish(cluster);
+        while warm_up.continues(cluster, round().await?.micros.len() as f64) {}
         let (cpu_seconds, pages) = (cluster.cpu_seconds(), cluster.pages_read());
         let measured = Self::start(cluster, (clients, duration), random, next).finish(cluster).await?;
         if measured.errors > 0 {
