@@ -1,7 +1,7 @@
 //! A bounded queue with worker threads, each of which has its own state.
 //!
-//! A job goes to the worker that became idle last, whose caches are the warmest. Further workers start only when all are
-//! busy, and idle ones never wake up, so an unused pool costs one parked thread.
+//! A job goes to the worker that became idle last, whose caches are the warmest. Workers start only when all are
+//! busy, and idle ones never wake up, so an unused pool costs nothing.
 
 use std::collections::VecDeque;
 use std::io;
@@ -18,7 +18,7 @@ pub(super) struct Pool<S> {
     name: &'static str,
     /// The threads that have been started.
     threads: usize,
-    /// Whether a thread has failed to start. No further one is tried.
+    /// Whether a thread has failed to start. Only a pool without any tries again.
     is_exhausted: bool,
     /// A plain mutex: it is held for one push or pop, never during a job.
     queue: Arc<Mutex<Queue<S>>>,
@@ -35,11 +35,9 @@ fn lock<S>(queue: &Mutex<Queue<S>>) -> MutexGuard<'_, Queue<S>> {
 }
 
 impl<S: Default + 'static> Pool<S> {
-    /// Starts the first thread.
-    pub(super) fn start(name: &'static str) -> io::Result<Self> {
+    pub(super) fn new(name: &'static str) -> Self {
         let queue = Arc::new(Mutex::new(Queue { jobs: VecDeque::new(), idle: Vec::new(), is_closed: false }));
-        let mut pool = Self { name, threads: 0, is_exhausted: false, queue };
-        pool.add_thread().map(|()| pool)
+        Self { name, threads: 0, is_exhausted: false, queue }
     }
 
     fn add_thread(&mut self) -> io::Result<()> {
@@ -49,8 +47,8 @@ impl<S: Default + 'static> Pool<S> {
         Ok(())
     }
 
-    /// Queues a job, unless too many wait. Returns whether it did. No further thread is woken or started while `busy_max`
-    /// are at work. If that is always 1, jobs run in order.
+    /// Queues a job, unless too many wait or no thread can start. Returns whether it did. No further thread is woken or
+    /// started while `busy_max` are at work. If that is always 1, jobs run in order.
     pub(super) fn try_push(&mut self, busy_max: usize, job: Job<S>) -> bool {
         let mut queue = lock(&self.queue);
         if queue.jobs.len() >= limits::READS_WAITING_MAX {
@@ -64,13 +62,13 @@ impl<S: Default + 'static> Pool<S> {
         drop(queue);
         if let Some(worker) = idle {
             worker.unpark();
-        } else if !self.is_exhausted
+        } else if (!self.is_exhausted || self.threads == 0)
             && let Err(error) = self.add_thread()
+            && !std::mem::replace(&mut self.is_exhausted, true)
         {
-            self.is_exhausted = true;
             tracing::warn!(%error, "cannot start another {} thread", self.name);
         }
-        true
+        self.threads > 0 || lock(&self.queue).jobs.pop_back().is_none()
     }
 }
 
@@ -112,7 +110,7 @@ mod tests {
 
     #[test]
     fn jobs_run_in_parallel_and_each_thread_keeps_its_state() {
-        let (mut pool, barrier) = (Pool::<usize>::start("test").unwrap(), Arc::new(Barrier::new(3)));
+        let (mut pool, barrier) = (Pool::<usize>::new("test"), Arc::new(Barrier::new(3)));
         let (done, results) = sync_channel(6);
         for _ in 0..6 {
             let (barrier, done) = (Arc::clone(&barrier), done.clone());
@@ -130,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_higher_limit_lets_jobs_pass_a_blocked_thread() {
-        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test").unwrap(), sync_channel(0));
+        let (mut pool, (proceed, blocked)) = (Pool::<()>::new("test"), sync_channel(0));
         assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
         proceed.send(()).unwrap();
         let (done, results) = sync_channel(2);
@@ -144,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_full_queue_rejects_a_job() {
-        let (mut pool, (proceed, blocked)) = (Pool::<()>::start("test").unwrap(), sync_channel(0));
+        let (mut pool, (proceed, blocked)) = (Pool::<()>::new("test"), sync_channel(0));
         assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
         proceed.send(()).unwrap();
         let accepted = (0..=limits::READS_WAITING_MAX).filter(|_| pool.try_push(1, Box::new(|()| ())));

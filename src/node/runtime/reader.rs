@@ -29,9 +29,6 @@ use gaggle_net::tasks::Tracker;
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
 type Read<S> = Box<dyn Fn(&dyn Rows, &mut S) -> Input + Send>;
 
-/// How a read gets its rows.
-type Transaction = fn(&dyn Store, &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError>;
-
 /// The threads that a pool may use at present.
 type Threads = fn(&dyn Store) -> usize;
 
@@ -64,18 +61,16 @@ impl ReaderThreads {
         events: &mpsc::Sender<Event>,
         run_in: RunIn,
         tasks: &Tracker,
-    ) -> std::io::Result<Self> {
-        let with =
-            |transaction| Arc::new(Reader { store: Arc::clone(store), transaction, clock, events: events.clone() });
-        let (reader, for_peers) = (with(Store::read), with(Store::read_scattered));
-        Ok(Self {
-            short: ReadQueue::start(&reader, "reader", short_threads, run_in, tasks)?,
-            long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks)?,
-            keys: ReadQueue::start(&reader, "keys", long_threads, run_in, tasks)?,
-            live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks)?,
-            resuming: ReadQueue::start(&reader, "resuming", long_threads, run_in, tasks)?,
-            replication: ReadQueue::start(&for_peers, "replication", |_| limits::HOSTS_MAX, run_in, tasks)?,
-        })
+    ) -> Self {
+        let reader = Arc::new(Reader { store: Arc::clone(store), clock, events: events.clone() });
+        Self {
+            short: ReadQueue::start(&reader, "reader", short_threads, run_in, tasks),
+            long: ReadQueue::start(&reader, "long-reader", long_threads, run_in, tasks),
+            keys: ReadQueue::start(&reader, "keys", long_threads, run_in, tasks),
+            live: ReadQueue::start(&reader, "streams", |_| 1, run_in, tasks),
+            resuming: ReadQueue::start(&reader, "resuming", long_threads, run_in, tasks),
+            replication: ReadQueue::start(&reader, "replication", |_| limits::HOSTS_MAX, run_in, tasks),
+        }
     }
 
     /// The queue for reads of this length.
@@ -92,16 +87,10 @@ pub(super) enum ReadQueue<S> {
 }
 
 impl<S: Default + Send + 'static> ReadQueue<S> {
-    fn start(
-        reader: &Arc<Reader>,
-        name: &'static str,
-        threads: Threads,
-        run_in: RunIn,
-        tasks: &Tracker,
-    ) -> std::io::Result<Self> {
+    fn start(reader: &Arc<Reader>, name: &'static str, threads: Threads, run_in: RunIn, tasks: &Tracker) -> Self {
         let reader = Arc::clone(reader);
         if run_in == RunIn::Thread {
-            return Ok(Self::Threads(Pool::start(name)?, threads, reader));
+            return Self::Threads(Pool::new(name), threads, reader);
         }
         let (sender, mut reads) = mpsc::channel::<Read<S>>(limits::READS_WAITING_MAX);
         tasks.spawn(async move {
@@ -112,7 +101,7 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
                 }
             }
         });
-        Ok(Self::Task(sender))
+        Self::Task(sender)
     }
 
     /// Queues a read, unless too many wait. Returns whether it did.
@@ -134,7 +123,6 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
 /// What all readers share.
 pub(super) struct Reader {
     store: Arc<dyn Store>,
-    transaction: Transaction,
     clock: Clock,
     events: mpsc::Sender<Event>,
 }
@@ -142,19 +130,15 @@ pub(super) struct Reader {
 impl Reader {
     fn perform<S>(&self, read: impl Fn(&dyn Rows, &mut S) -> Input, state: &mut S) -> Event {
         let state = RefCell::new(state);
-        perform_in(self.transaction, &*self.store, self.clock, &|rows| read(rows, &mut state.borrow_mut()))
+        perform(&*self.store, self.clock, &|rows| read(rows, &mut state.borrow_mut()))
     }
 }
 
 /// Reads in one transaction.
 pub(super) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) -> Input) -> Event {
-    perform_in(Store::read, store, clock, read)
-}
-
-fn perform_in(transaction: Transaction, store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) -> Input) -> Event {
     let mut answer = None;
     let started = clock.now().mono;
-    let result = transaction(store, &mut |rows| answer = Some(read(rows)));
+    let result = store.read(&mut |rows| answer = Some(read(rows)));
     let took = clock.now().mono.since(started);
     if took > limits::READ_TRANSACTION_MAX {
         tracing::warn!(?took, "a long read: freed pages could not be used again meanwhile");

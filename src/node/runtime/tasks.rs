@@ -92,7 +92,7 @@ pub(super) fn start(
     let writer_clock = WriterClock::new(clock);
     let write_commands =
         writer::start(Arc::clone(&store), mark, writer_clock.clone(), events.clone(), writer, &tracker)?;
-    let readers = ReaderThreads::start(&store, clock, &client_events, writer, &tracker)?;
+    let readers = ReaderThreads::start(&store, clock, &client_events, writer, &tracker);
     let mut watcher = SiblingWatcher::new(data, host.id, siblings);
     let mut first = watcher.look();
     first.extend(stored_claim(&*store, &first));

@@ -68,13 +68,6 @@ pub trait Store: Send + Sync + 'static {
     /// Runs a short read transaction.
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError>;
 
-    /// [`Self::read`] for many lookups all over the store. To overlap their reads, it may first call the reader on incomplete
-    /// rows. Only the last call counts.
-    #[doc(hidden)]
-    fn read_scattered(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
-        self.read(reader)
-    }
-
     /// Releases what dead processes still hold: a dead reader keeps freed pages from being used again.
     fn clear_dead_readers(&self);
 

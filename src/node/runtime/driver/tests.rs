@@ -40,7 +40,7 @@ impl Rig {
         let clock = Clock::start();
         let (events_of_readers, answers) = mpsc::channel(1);
         let tasks = end.shared.tasks.clone();
-        let readers = ReaderThreads::start(&store, clock, &events_of_readers, RunIn::Thread, &tasks).unwrap();
+        let readers = ReaderThreads::start(&store, clock, &events_of_readers, RunIn::Thread, &tasks);
         let channels = DriverChannels {
             store,
             events,

@@ -461,7 +461,7 @@ impl LmdbStore {
     }
 
     fn lookups(&self, txn: usize) -> Lookups<'_> {
-        Lookups { recent: self.recent.take(txn), pager: Some(&self.pager), runahead: None }
+        Lookups { recent: self.recent.take(txn), pager: Some(&self.pager) }
     }
 
     fn read_view(&self, reader: impl FnOnce(&mut View<'_>)) -> Result<(), StoreError> {
@@ -533,9 +533,7 @@ impl Store for LmdbStore {
 
     fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<Committed, StoreError> {
         let end = self.journal.bytes_for_commits();
-        let commit = |writes: &[_]| {
-            self.write_within(end, |view| view.run_ahead(|rows| commit::commit(rows, epoch, wall, writes)))
-        };
+        let commit = |writes: &[_]| self.write_within(end, |view| commit::commit(view, epoch, wall, writes));
         let (mut committed, disk) = match commit(&writes) {
             Err(StoreError::Damaged(reason)) => {
                 let (refused, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|(_, write)| write.is_retried());
@@ -553,10 +551,6 @@ impl Store for LmdbStore {
 
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
         self.read_view(|view| reader(view))
-    }
-
-    fn read_scattered(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
-        self.read_view(|view| view.run_ahead(reader))
     }
 
     fn clear_dead_readers(&self) {

@@ -19,7 +19,6 @@ mod packing;
 mod pages;
 mod read_ahead;
 mod rows;
-mod runahead;
 mod seal;
 mod shrink;
 mod tables;

@@ -4,7 +4,7 @@
 //! instead: those that it has read, and that the kernel has not reclaimed since. Mistaking a cached page for a missing one
 //! is cheap, because [`request`] skips it, and [`release`] spares it if another process uses it.
 
-#![expect(unsafe_code, reason = "`madvise` and `getrusage` have no safe wrapper")]
+#![expect(unsafe_code, reason = "`madvise` has no safe wrapper")]
 
 use std::ffi::{c_int, c_void};
 use std::fs::File;
@@ -56,17 +56,6 @@ impl Page {
     fn address(self) -> *mut c_void {
         std::ptr::without_provenance_mut(self.0 * page_size())
     }
-}
-
-/// The number of this thread's page faults that have waited for the disk.
-pub(super) fn major_faults() -> usize {
-    // SAFETY: The struct consists of integers, and the kernel writes only into it.
-    let usage = unsafe {
-        let mut usage: libc::rusage = std::mem::zeroed();
-        libc::getrusage(libc::RUSAGE_THREAD, &raw mut usage);
-        usage
-    };
-    usize::try_from(usage.ru_majflt).unwrap_or_default()
 }
 
 /// Starts to read sorted pages, and does not wait for them.

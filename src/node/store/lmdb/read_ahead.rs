@@ -64,15 +64,6 @@ impl Pager {
         usize::try_from(pages).unwrap_or(usize::MAX).clamp(STRIDE_MAX, WIDE_STRIDE_MAX).next_power_of_two()
     }
 
-    /// Reads sorted pages in parallel, as many as can stay in memory until they are used.
-    pub(super) fn fetch_scattered(&self, wanted: &[Page]) {
-        let max = usize::try_from(self.cached_pages / 2).unwrap_or(usize::MAX).max(WIDE_STRIDE_MAX);
-        for batch in wanted[..wanted.len().min(max)].chunks(BATCH_PAGES) {
-            pages::request(batch);
-            pages::wait_for(batch);
-        }
-    }
-
     fn start_loading(&self) {
         self.loader.get_or_init(|| {
             let file = self.env.try_clone_inner_file().ok()?;

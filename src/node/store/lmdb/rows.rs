@@ -14,7 +14,6 @@ use heed::{AnyTls, MdbError, RoTxn, RwTxn};
 
 use super::history::History;
 use super::packed::Lookups;
-use super::runahead::Runahead;
 use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
@@ -164,17 +163,6 @@ impl<'a> View<'a> {
         Self { newer, ..self }
     }
 
-    /// Runs a reader, more than once if it [runs ahead](super::runahead). Only its last run has seen all rows.
-    pub(super) fn run_ahead(&mut self, reader: &mut dyn FnMut(&dyn Rows)) {
-        for pass in 0.. {
-            self.lookups.begin_pass(pass);
-            reader(self);
-            if self.lookups.end_pass() {
-                return;
-            }
-        }
-    }
-
     fn places(&self, table: Table) -> Places {
         self.dbs.places(&self.layout, table)
     }
@@ -249,8 +237,7 @@ impl Rows for View<'_> {
     }
 
     fn version(&self) -> Option<RowsVersion> {
-        let is_complete = self.error.is_none() && self.lookups.runahead.as_ref().is_none_or(Runahead::is_complete);
-        self.history.filter(|_| is_complete).map(|(version, _)| version)
+        self.history.filter(|_| self.error.is_none()).map(|(version, _)| version)
     }
 
     fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {
@@ -269,21 +256,6 @@ pub(super) struct WriteView<'a> {
 }
 
 impl WriteView<'_> {
-    /// Runs a batch, more than once if it [runs ahead](super::runahead). Only the changes of its last run remain.
-    pub(super) fn run_ahead<T>(&mut self, batch: impl Fn(&mut dyn RowsMut) -> T) -> T {
-        let (mut pass, length) = (0, self.record.len());
-        while self.view.lookups.begin_pass(pass) {
-            let before = self.view.newer.clone();
-            let result = batch(self);
-            if self.view.lookups.end_pass() {
-                return result;
-            }
-            self.record.truncate(length);
-            (self.view.newer, pass) = (before, pass + 1);
-        }
-        batch(self)
-    }
-
     fn set(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
         let row: RecordRow<'_> = (table as u8, key.into(), value.map(Into::into));
         self.record = convert::append(std::mem::take(&mut self.record), &row);

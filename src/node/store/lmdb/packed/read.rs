@@ -12,7 +12,6 @@ use super::group::Group;
 use super::lookups::Lookups;
 use super::recent::{Point, Span};
 use crate::store::lmdb::read_ahead::ReadAhead;
-use crate::store::lmdb::runahead::Runahead;
 use gaggle_engine::service::rows::{self, Table, Walk};
 
 /// The longest key of a packed row.
@@ -47,9 +46,7 @@ impl Packed {
         lookups: &Lookups<'_>,
         key: &[u8],
     ) -> heed::Result<Option<Vec<u8>>> {
-        let Some(span) = self.span(txn, lookups, Runahead::skips, Point::At(key), &mut Vec::new())? else {
-            return Ok(None);
-        };
+        let span = self.span(txn, lookups, Point::At(key), &mut Vec::new())?;
         Ok(span.group.range(key, &[]).next().filter(|row| row.0 == key).map(|row| row.1.to_vec()))
     }
 
@@ -70,17 +67,14 @@ impl Packed {
         let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
         let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(lookups.pager, to, order));
         let start = if order.is_lt() { first } else { last };
-        let Some(mut span) = self.span(txn, lookups, Runahead::skips, start, &mut slots)? else { return Ok(Walk::On) };
+        let mut span = self.span(txn, lookups, start, &mut slots)?;
         while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
             let next = match order.is_lt() {
                 true => span.end.as_deref().filter(|end| last.reaches(end)).map(Point::At),
                 false => (!first.reaches(&span.start)).then_some(Point::Below(&span.start)),
             };
             let Some(next) = next else { return Ok(Walk::On) };
-            // A walk that is under way has its own read-ahead.
-            let Some(next) = self.span(txn, lookups, Runahead::has_skipped, next, &mut slots)? else {
-                return Ok(Walk::On);
-            };
+            let next = self.span(txn, lookups, next, &mut slots)?;
             let (lower, upper) = if order.is_lt() { (&span, &next) } else { (&next, &span) };
             if !lower.is_end_verified || lower.end.as_ref() != Some(&upper.start) {
                 return Err(damaged());
@@ -109,17 +103,16 @@ impl Packed {
         })
     }
 
-    /// The span that contains a point, unless the current pass `skips` its block. `slots` keeps the block that a walk is in.
+    /// The span that contains a point. `slots` keeps the block that a walk is in.
     fn span<'t>(
         self,
         txn: &'t RoTxn<'_>,
-        Lookups { recent, runahead, .. }: &Lookups<'_>,
-        skips: fn(&Runahead, &[u8]) -> bool,
+        Lookups { recent, .. }: &Lookups<'_>,
         point: Point<'_>,
         slots: &mut Vec<Slot<'t>>,
-    ) -> heed::Result<Option<Arc<Span>>> {
+    ) -> heed::Result<Arc<Span>> {
         if let Some(span) = recent.find(self.table, point) {
-            return Ok(Some(span));
+            return Ok(span);
         }
         let reached = |slots: &[Slot<'_>]| slots.partition_point(|slot| point.reaches(slot.bound));
         if !(1..slots.len()).contains(&reached(slots)) {
@@ -128,9 +121,6 @@ impl Packed {
                 Point::At(key) | Point::Below(key) => self.block_of(txn, key)?,
                 Point::End => self.last(txn)?,
             };
-            if runahead.as_ref().zip(block).is_some_and(|(pass, (_, bytes))| skips(pass, bytes)) {
-                return Ok(None);
-            }
             *slots = block.map_or(Ok(Vec::new()), |block| self.slots(block))?;
         }
         let (below, above) = slots.split_at(reached(slots));
@@ -151,7 +141,7 @@ impl Packed {
             return Err(damaged());
         }
         // In the cache, a wrong end would hide the rows of intact blocks.
-        Ok(Some(if span.is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) }))
+        Ok(if span.is_end_verified { recent.keep(self.table, span) } else { Arc::new(span) })
     }
 
     /// The bound of the block after the one with these groups, and whether a checksum confirms it. LMDB's keys have none.
