@@ -23,6 +23,9 @@ use gaggle_protocol::wire::client::{ClientFrame, Followed, StreamRequest};
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
 /// The pause doubles at most this many times, to 0.64 s.
 const REOPEN_DOUBLINGS_MAX: u32 = 5;
+/// So many feeds open together, and the next ones after a pause. After a failover, thousands would delay all requests.
+const BATCH_FEEDS: u32 = 32;
+const BATCH_PAUSE: Duration = Duration::from_millis(25);
 /// How often a feed is reopened before the application gets a notice.
 const QUIET_TRIES: u32 = 3;
 /// How many events one feed remembers to detect duplicates. A write that was lost with its host and repeated has a
@@ -145,8 +148,9 @@ impl Feeds {
         self.paused.first().map(|(until, _)| *until)
     }
 
-    /// Opens every feed that waits for a server.
+    /// Opens one batch of the feeds that wait for a server, and schedules the others.
     pub(super) fn open_waiting(&mut self, cx: &mut Context, conn: ConnId, token: &SessionToken) {
+        let mut count = 0;
         self.waiting.retain(|key| {
             let Some(feed) = self.all.get_mut(key) else { return false };
             let StreamRequest { key: asker, kind, scope } = feed.list.clone();
@@ -158,6 +162,14 @@ impl Feeds {
                 let Some(list) = kind.into_v1() else { return true };
                 ClientFrame::Follow { list: Followed { key: asker, list }, token, since }
             };
+            let batch = count / BATCH_FEEDS;
+            count += 1;
+            if batch > 0 {
+                let until = cx.at + BATCH_PAUSE * batch;
+                feed.state = FeedState::Paused(until);
+                self.paused.insert((until, *key));
+                return false;
+            }
             self.last_stream += 1;
             let stream = StreamId(self.last_stream);
             feed.state = FeedState::Open { conn, stream };

@@ -127,3 +127,17 @@ fn each_version_of_a_post_is_delivered_once() {
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     assert_eq!(out, [Output::FeedItems { feed, items: events(vec![post, later]), cursor }]);
 }
+
+#[test]
+fn many_feeds_reopen_in_batches() {
+    let opened = |out: &[Output]| out.iter().filter(|one| matches!(one, Output::OpenFeed { .. })).count();
+    let mut rig = Rig::served(|_| {});
+    (0..70).for_each(|feed| assert_eq!(opened(&rig.input(want(FeedKey(feed), vector("h3", 1)))), 1));
+    rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
+    rig.input(Input::Connected { conn: ConnId(3) });
+    let (start, mut batches) = (rig.ms, vec![opened(&rig.hello(3, "W6"))]);
+    while batches.len() < 3 {
+        batches.extend(Some(opened(&rig.due())).filter(|count| *count > 0));
+    }
+    assert_eq!((batches, rig.ms - start), (vec![32, 32, 6], 50));
+}

@@ -32,13 +32,13 @@ impl Primary {
             return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
         }
         self.feeds.open(now, (feed, list), (client, UserId::of(&key), share), token.vector, since);
-        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+        self.feeds.advance_one(feed, self.progress.high_watermark(), out);
     }
 
     /// Continues a stream after one of its frames has been written.
     pub(crate) fn on_feed_written(&mut self, feed: FeedId, out: &mut Outputs) {
         self.feeds.on_written(feed);
-        self.feeds.advance(feed..=feed, self.progress.high_watermark(), out);
+        self.feeds.advance_one(feed, self.progress.high_watermark(), out);
     }
 
     pub(crate) fn on_feed_closed(&mut self, feed: FeedId) {

@@ -39,6 +39,8 @@ use gaggle_base::topology::Readers;
 /// longer ones more reading after a failover.
 const CURSOR_ENTRIES: u64 = 128;
 const CURSOR_INTERVAL: Duration = Duration::from_secs(3);
+/// With so many reads of detached streams, no further stream gets one of its own at once.
+const SINGLE_READS_MAX: usize = 4;
 
 /// The step of each stream and the cursor reached, or why all of them end.
 type ReadResult = Result<(Vec<StreamStep>, VersionVector), Refusal>;
@@ -213,6 +215,14 @@ impl Feeds {
     /// When `handle_timeout` is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
         self.waiting.front().map(|(at, _)| *at)
+    }
+
+    /// [`Self::advance`] for one stream. While many reads are under way, it waits for the end of any, and then shares a read
+    /// with all that have its cursor.
+    pub(crate) fn advance_one(&mut self, feed: FeedId, high_watermark: &VersionVector, out: &mut Outputs) {
+        if self.reads.len() < SINGLE_READS_MAX {
+            self.advance(feed..=feed, high_watermark, out);
+        }
     }
 
     /// Begins the reads that are due: for the live group, and for those of these streams that are detached.

@@ -264,3 +264,15 @@ fn idle_streams_get_the_cursor_after_enough_entries_and_time() {
     assert!(announced_at(60_000, 500 + CURSOR_ENTRIES, &[]).is_empty(), "too little was written");
     assert_eq!(announced_at(60_000, 501 + CURSOR_ENTRIES, &[FEED]), [0], "the other stream has just got a frame");
 }
+
+#[test]
+fn streams_that_open_together_share_a_read() {
+    let (mut feeds, mut out) = (Feeds::new(Epoch(1), Readers::Everybody), Outputs::new());
+    for id in 0..100 {
+        feeds.open(at(0).mono, (FeedId(id), LiveList::Home.into()), identity(1, id), held(1, 0), held(1, 0));
+        feeds.advance_one(FeedId(id), &held(2, 0), &mut out);
+    }
+    feeds.advance(.., &held(2, 0), &mut out);
+    let sizes = out.iter().map(|read| if let Output::ReadStreams { streams, .. } = read { streams.len() } else { 0 });
+    assert_eq!(Vec::from_iter(sizes), [1, 1, 1, 1, 96]);
+}
