@@ -12,7 +12,7 @@ pub const REPAIR_FINE_ROWS: usize = 8;
 pub const REPAIR_WAIT: Duration = Duration::from_secs(1);
 /// The upper bound for the doubling of [`REPAIR_WAIT`].
 pub const REPAIR_WAIT_MAX: Duration = Duration::from_secs(600);
-/// A primary compares its replica with every other this long after its election, and then daily.
+/// A primary compares its replica with every other this long after the start of its daily purge.
 pub const REPAIR_ROUTINE_DELAY: Duration = Duration::from_secs(3_600);
 /// Entries per origin that are compared when a replication stream opens. The last one alone may have left no row.
 pub const FORK_CHECK_ENTRIES: u64 = 4;

@@ -248,6 +248,9 @@ impl Primary {
         for (id, outcome) in &outcomes {
             self.repairs.on_outcome(now.mono, *id, Some(outcome), out);
             self.compaction.on_persisted(now, *id, Some(outcome));
+            if let Some(age) = self.purge.age_at_end(now, *id, outcome) {
+                self.repairs.follow_purge(now.mono, age);
+            }
             self.purge.on_persisted(now, *id, Some(outcome));
             if let Some(request) = self.back_from_store(*id) {
                 self.on_admission(now.mono, request, outcome, &before, out);

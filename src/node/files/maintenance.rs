@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::bucket::Bucket;
 use super::error::FileError;
@@ -24,9 +24,11 @@ use super::storage::Storage;
 use super::suspicion::Sign;
 use super::transfer::{blocking, on_transfer_thread};
 use super::{disk, report};
+use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_base::topology::Role;
+use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::social::tables::files as references;
 use gaggle_engine::social::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Content, Proposal};
@@ -37,6 +39,10 @@ use gaggle_protocol::model::media::files::FileHash;
 const PAUSE: Duration = Duration::from_secs(2);
 const PAUSE_MICROS_PER_FILE: u64 = 1_000;
 const PAUSE_MAX: Duration = Duration::from_secs(300);
+/// Each file beyond this number adds more, up to a day, if none is missing. Meanwhile only new references are checked.
+const MANY_FILES: u64 = 10_000;
+const PAUSE_MICROS_PER_FURTHER_FILE: u64 = 1_000_000;
+const NEW_FILES_PAUSE: Duration = Duration::from_secs(10);
 /// What each cached file adds to the pause between evictions.
 const PAUSE_MICROS_PER_CACHED_FILE: u64 = 100;
 /// What each object adds to the pause between listings of the bucket. Providers charge for them.
@@ -134,10 +140,11 @@ impl FileServer {
 
     /// Returns the number of files on the disk and in the cache.
     async fn disk_pass(&self, usage: &watch::Sender<u64>) -> io::Result<u64> {
+        let cursor = self.blocking(|server| read(&*server.store, |rows| Meta::load(rows).vector)).await?;
         let survey = self.new_survey().await?;
         let (mut survey, cached) = self.blocking(|server| server.survey_disk(survey)).await?;
         usage.send_if_modified(|last| std::mem::replace(last, survey.usage) != survey.usage);
-        self.compare_files(Sign::DiskFiles, &mut survey).await?;
+        let is_compared = self.compare_files(Sign::DiskFiles, &mut survey).await?;
         report::failure(self.files.0.host, None);
         report::usage(&survey);
         if self.storage().bucket.is_none() {
@@ -149,7 +156,41 @@ impl FileServer {
             blocking(move || agreed.into_iter().try_for_each(|hash| disk.remove(hash).map(drop))).await?;
         }
         tracing::debug!(files = survey.files, unused = survey.unused.len(), "checked the media files");
-        Ok(survey.files + cached)
+        let files = survey.files + cached;
+        let rest = pause(Duration::ZERO, files.saturating_sub(MANY_FILES), PAUSE_MICROS_PER_FURTHER_FILE);
+        if !rest.is_zero() && survey.missing.is_empty() && is_compared && self.owns_files().await {
+            drop(survey);
+            timeout(rest.min(limits::DAY), self.fetch_new_files(cursor, usage)).await.unwrap_or(Ok(()))?;
+        }
+        Ok(files)
+    }
+
+    /// Those of some files that the disk should have and lacks. Blocks.
+    fn missing(&self, needed: BTreeMap<FileHash, Needed>) -> Vec<Content> {
+        let Storage { disk, bucket, .. } = self.storage();
+        let files = needed.into_iter().map(|(hash, file)| Content { hash, bytes: file.bytes });
+        files.filter(|file| bucket.is_none() && !matches!(disk.open(*file), Ok(Some(_)))).collect()
+    }
+
+    /// Fetches the files that entries after a cursor need, until that fails or the log has a gap.
+    async fn fetch_new_files(&self, mut cursor: VersionVector, usage: &watch::Sender<u64>) -> io::Result<()> {
+        loop {
+            let usage = usage.clone();
+            let found = self.blocking(move |server| {
+                let needed = read(&*server.store, |rows| uploads::needed_after(rows, &mut cursor, disk::now()))?;
+                let Some((needed, has_more)) = needed else { return Ok(None) };
+                usage.send_if_modified(|_| !needed.is_empty());
+                Ok(Some((server.missing(needed), cursor, has_more)))
+            });
+            let Some((missing, next, has_more)) = found.await? else { return Ok(()) };
+            if !repair(&self.files.0, missing).await.0.is_empty() {
+                return Ok(());
+            }
+            cursor = next;
+            if !has_more {
+                sleep(NEW_FILES_PAUSE).await;
+            }
+        }
     }
 
     /// Compares the disk with the tables. Also removes unused files from the cache, and counts its files. Blocks.
@@ -326,6 +367,8 @@ impl FileServer {
             }
             sleep(Duration::from_micros(file.bytes / SCRUB_RATE)).await;
         }
+        // On a large site, the next survey may be a day away.
+        repair(&self.files.0, self.blocking(move |server| Ok(server.missing(server.needed(shard)?))).await?).await;
         Ok(())
     }
 }

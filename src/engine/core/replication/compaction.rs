@@ -7,7 +7,8 @@
 //! A [`Compaction`] goes from `Idle` to `Waiting` when its pause is over. It moves to `Persisting` once the step is due
 //! and, except in a purge, all hosts hold the step's entries. If they still do not after `COMPACTION_DELAY`, it returns
 //! to `Idle`. A commit leads to `Waiting` if there is a further step, and to `Idle` if the pass has finished or failed.
-//! So a pass never has more than one step at the store.
+//! So a pass never has more than one step at the store. The store remembers the last pass, so the first step of a new
+//! primary may continue that, or only report when it began.
 
 use std::time::Duration;
 
@@ -63,7 +64,7 @@ impl Compaction {
                     Pass::Purge => CompactionStep::first_of_purge(now.wall, progress.own().clone()),
                 };
                 let due = if pass == Pass::Purge { now.mono + CLOCK_WAIT } else { now.mono };
-                *self = Self::Waiting { due, step };
+                *self = Self::Waiting { due, step: step.daily() };
             }
             Self::Waiting { due, step } if now.mono >= *due => {
                 if pass == Pass::Purge || (progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable))
@@ -78,15 +79,22 @@ impl Compaction {
         }
     }
 
+    /// How long ago today's pass began, if this is the outcome with which it ends.
+    pub(crate) fn age_at_end(&self, now: Now, id: WriteId, outcome: &WriteOutcome) -> Option<Duration> {
+        let (Self::Persisting(own), WriteOutcome::Compacting(next)) = (self, outcome) else { return None };
+        next.ended_pass().filter(|_| *own == id).map(|began| Duration::from_micros(now.wall.0.saturating_sub(began.0)))
+    }
+
     /// Continues or ends the pass if `id` is its step. `outcome` is `None` if the commit failed.
     pub(crate) fn on_persisted(&mut self, now: Now, id: WriteId, outcome: Option<&WriteOutcome>) {
         if !matches!(self, Self::Persisting(own) if *own == id) {
             return;
         }
         *self = match outcome {
-            Some(WriteOutcome::Compacting(next)) => {
-                Self::Waiting { due: now.mono + limits::COMPACTION_PAUSE, step: next.clone() }
-            }
+            Some(WriteOutcome::Compacting(next)) => match next.ended_pass() {
+                Some(since) => Self::Idle { since, pause: limits::COMPACTION_INTERVAL },
+                None => Self::Waiting { due: now.mono + limits::COMPACTION_PAUSE, step: next.clone() },
+            },
             Some(_) | None => Self::Idle { since: now.wall, pause: limits::COMPACTION_INTERVAL },
         };
     }

@@ -9,7 +9,7 @@
 //! - two hosts hold the same entries and have different digests, or the digests of a block of their logs differ,
 //! - a peer opens a replication stream, and one of its last common entries is missing here,
 //! - a peer has just gained rows in a repair, or a running host notices its own rollback,
-//! - an hour has passed since the primary's election, or a day since the last repair.
+//! - an hour has passed since the start of the daily purge, whose schedule survives elections.
 //!
 //! Digests alone are not enough, because busy hosts rarely hold the same entries at the same moment. Repairs that gain
 //! nothing are repeated after a pause that doubles up to ten minutes.
@@ -101,6 +101,13 @@ impl Repairs {
         let schedule = || Schedule { due: now + limits::REPAIR_ROUTINE_DELAY, not_before: now, pause: Duration::ZERO };
         let schedules = hosts.iter().filter(|other| **other != host).map(|other| (*other, schedule())).collect();
         Self { host, schedules, running: BTreeMap::new(), finished: Vec::new(), last_id: epoch.0 << 32 }
+    }
+
+    /// Moves the routine repairs to their time of day, given how long ago today's purge began.
+    pub(crate) fn follow_purge(&mut self, now: Instant, age: Duration) {
+        let delay = limits::REPAIR_ROUTINE_DELAY;
+        let due = now + delay.checked_sub(age).unwrap_or((delay + limits::DAY).saturating_sub(age));
+        self.schedules.values_mut().filter(|schedule| schedule.due > now).for_each(|schedule| schedule.due = due);
     }
 
     /// Schedules a repair soon, because `host` may have rows that this one lacks.

@@ -17,9 +17,11 @@ mod streamed;
 #[cfg(test)]
 mod tests;
 
+use serde::{Deserialize, Serialize};
+
 use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;
-use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::replica::{entry, keys};
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records;
@@ -27,7 +29,7 @@ use crate::social::tables::records::RecordRow;
 use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
-use gaggle_base::time::Wall;
+use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::Value;
@@ -44,10 +46,11 @@ pub struct CompactionStep {
     /// What any host held then. Every host holds it by now. For a purge, what this host held.
     pub(crate) stable: VersionVector,
     position: Position,
+    schedule: Schedule,
 }
 
 /// The key at which a step starts.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 enum Position {
     Records(Vec<u8>),
     Log(Vec<u8>),
@@ -55,10 +58,33 @@ enum Position {
     Purge(Vec<u8>),
 }
 
+/// Where a step is in the daily schedule. The store keeps that, so an election neither repeats a pass nor starts it over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Schedule {
+    /// The pass runs regardless.
+    None,
+    /// The store decides whether a pass begins or continues.
+    Unread,
+    /// The pass that began at this time continues.
+    Running(Wall),
+    /// The pass that began at this time has ended.
+    Ended(Wall),
+}
+
 impl CompactionStep {
+    /// Makes a first step follow the daily schedule.
+    pub(crate) fn daily(self) -> Self {
+        Self { schedule: Schedule::Unread, ..self }
+    }
+
+    /// When today's pass began, if it has ended.
+    pub(crate) fn ended_pass(&self) -> Option<Wall> {
+        if let Schedule::Ended(began) = self.schedule { Some(began) } else { None }
+    }
+
     /// The first step of a pass.
     pub(crate) fn first(now: Wall, stable: VersionVector) -> Self {
-        Self { now, measured: now, stable, position: Position::Records(Vec::new()) }
+        Self { now, measured: now, stable, position: Position::Records(Vec::new()), schedule: Schedule::None }
     }
 
     /// Lets transient records expire by the steady clock.
@@ -77,17 +103,40 @@ impl CompactionStep {
         // During a snapshot, a record's history may have gaps.
         let can_compact =
             commit.is_whole() && meta.vector.covers(&self.stable) && meta.version >= capability::COMPACTION;
-        let position = match &self.position {
+        let is_purge = matches!(self.position, Position::Purge(_));
+        if !is_purge && !can_compact {
+            return None;
+        }
+        let key: &[u8] = if is_purge { b"schedule of the purge" } else { b"schedule of compaction" };
+        let own = Some(self.position.clone());
+        let (began, position): (Wall, Option<Position>) = match self.schedule {
+            Schedule::None => return Some(Self { position: self.advance(commit, &self.position)?, ..self.clone() }),
+            Schedule::Running(began) | Schedule::Ended(began) => (began, own),
+            Schedule::Unread => {
+                let is_due = |began: &Wall| self.now.0.abs_diff(began.0) >= micros(limits::COMPACTION_INTERVAL);
+                let stored = commit.rows.get(Table::Meta, key).and_then(|row| rows::decode::<(_, Option<_>)>(&row));
+                stored.filter(|(began, position)| position.is_some() || !is_due(began)).unwrap_or((self.now, own))
+            }
+        };
+        let next = position.and_then(|position| self.advance(commit, &position));
+        commit.rows.put(Table::Meta, key, &rows::encode(&(began, &next)));
+        Some(match next {
+            Some(position) => Self { position, schedule: Schedule::Running(began), ..self.clone() },
+            None => Self { schedule: Schedule::Ended(began), ..self.clone() },
+        })
+    }
+
+    /// Does the work at a position, and returns the next one.
+    fn advance(&self, commit: &mut Commit<'_, Payload>, position: &Position) -> Option<Position> {
+        Some(match position {
             Position::Purge(from) => Position::Purge(purge::step(commit, from, &self.stable)?),
-            _ if !can_compact => return None,
             Position::Records(from) => self.compact(commit, from).map_or(Position::Log(Vec::new()), Position::Records),
             Position::Log(from) => match self.erase_from_log(commit, from) {
                 Some(next) => Position::Log(next),
                 None => Position::Posts(lost_nodes::rebuild(commit, &[])?),
             },
             Position::Posts(from) => Position::Posts(lost_nodes::rebuild(commit, from)?),
-        };
-        Some(Self { position, ..self.clone() })
+        })
     }
 
     /// Creates cutoffs for the records from a key on. Returns where to continue.

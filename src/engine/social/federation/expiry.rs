@@ -25,7 +25,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
-use gaggle_base::id::{EntryId, RequestId, Seq, UserId};
+use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::activity_id;
@@ -55,11 +55,19 @@ impl<'a> Expiry<'a> {
         Self { view, calendar: calendar::load(view.rows), before, retried_since: before.min(request_age::horizon(now)) }
     }
 
-    /// What expires among the next requests, and where to continue.
-    pub(crate) fn step(&self, mut from: Option<EntryId>) -> (BTreeSet<Request>, Option<EntryId>) {
+    /// What expires among the next requests, and where to continue. It skips the entries in `visited`, and adds to those.
+    pub(crate) fn step(
+        &self,
+        mut from: Option<EntryId>,
+        visited: &mut VersionVector,
+    ) -> (BTreeSet<Request>, Option<EntryId>) {
         let (rows, mut expired) = (self.view.rows, BTreeSet::new());
         for _ in 0..limits::REMOTE_POSTS_SCANNED {
             let Some((entry, requests)) = erasure::next(rows, from) else { return (expired, None) };
+            if entry.seq <= visited.get(entry.origin) {
+                from = Some(EntryId { seq: visited.get(entry.origin).next(), ..entry });
+                continue;
+            }
             let mut is_new = true;
             for (user, id) in requests {
                 let row = RequestRow::<Payload>::get(rows, user, &id);
@@ -68,6 +76,9 @@ impl<'a> Expiry<'a> {
                 if let Some(row) = row.filter(|_| is_foreign(rows, user)) {
                     expired.extend(self.expiring_with(user, id, row));
                 }
+            }
+            if !is_new {
+                visited.raise(entry.origin, entry.seq);
             }
             // After a new entry, the rest of its log is newer still.
             from = Some(EntryId { seq: if is_new { Seq(u64::MAX) } else { entry.seq.next() }, ..entry });

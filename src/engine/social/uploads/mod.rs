@@ -10,8 +10,10 @@ pub mod redraft;
 
 use std::collections::BTreeMap;
 
-use crate::replica::keys;
+use crate::replica::entry;
+use crate::replica::log::LogReader;
 use crate::replica::rows::Rows;
+use crate::replica::{keys, meta};
 use crate::social::context::{Context, Source, bad_request};
 use crate::social::dates;
 use crate::social::declaration::prelude::*;
@@ -21,8 +23,10 @@ use crate::social::tables::calendar;
 use crate::social::tables::files::{self, Reference, Referrer};
 use crate::social::tables::policy::Declared;
 use crate::social::tables::{posts, records};
+use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::media::files::{FileHash, MediaFiles, MediaId};
+use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::PostId;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
@@ -168,6 +172,25 @@ pub fn needed(rows: &dyn Rows, start: &[u8], now: Wall) -> BTreeMap<FileHash, Ne
         }
     });
     found
+}
+
+/// The needed files that the next entries after a cursor refer to, and whether more entries follow. It advances the cursor.
+/// Returns `None` if the log lacks some of them.
+pub fn needed_after(
+    rows: &dyn Rows,
+    cursor: &mut VersionVector,
+    now: Wall,
+) -> Option<(BTreeMap<FileHash, Needed>, bool)> {
+    const ENTRIES_MAX: usize = 4_096;
+    let (held, mut found, mut count) = (meta::held(rows), BTreeMap::new(), 0);
+    for record in LogReader::between(rows, cursor, &held).take(ENTRIES_MAX) {
+        cursor.raise(record.id.origin, record.id.seq);
+        count += 1;
+        for files in entry::decode::<Payload>(&record.bytes).iter().flat_map(|entry| entry.payload.media_files()) {
+            found.extend(files.iter().flat_map(|file| needed(rows, &file.hash.0, now)));
+        }
+    }
+    (count == ENTRIES_MAX || *cursor == held).then_some((found, count == ENTRIES_MAX))
 }
 
 /// If a file is not needed, a fingerprint of the released references to it that the tables know.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::world::{ALL, BYTES, HOSTS, Mutant, World, names, owner};
 use crate::files::plan::{self, Listed, Object, Survey};
+use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::service::admission::Source;
@@ -278,4 +279,17 @@ fn an_upload_has_a_limit_of_writes_and_counts_while_its_file_must_stay() {
     assert_eq!(usage(world), BYTES);
     world.wait(2 * HOUR);
     assert_eq!(usage(world), 0);
+}
+
+#[test]
+fn the_log_names_each_new_file_once_unless_it_is_truncated() {
+    let (mut world, mut cursor) = (World::new(None), VersionVector::new());
+    let after = |world: &World, cursor: &mut _| uploads::needed_after(&world.hosts[1].rows, cursor, Wall(0));
+    for _ in 0..2 {
+        let new = upload(&mut world);
+        let (needed, has_more) = after(&world, &mut cursor).unwrap();
+        assert_eq!((Vec::from_iter(needed.into_keys()), has_more), (vec![world.uploads[new].hash], false));
+    }
+    world.write(1, Write::Truncate(cursor));
+    assert!(after(&world, &mut VersionVector::new()).is_none());
 }

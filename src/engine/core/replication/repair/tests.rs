@@ -251,3 +251,15 @@ fn replicas_without_a_mismatch_are_compared_daily() {
     let quiet = Pairing { mismatches: Vec::new(), ..pairing(VersionVector::new()) };
     assert_eq!(requests_at(100_000, &quiet, Some(&Finding::Differing(Vec::new()))), [3_600, 90_000]);
 }
+
+#[test]
+fn a_routine_repair_keeps_its_time_of_day_and_a_hinted_one_does_not_wait() {
+    let (now, (mut repairs, _)) = (at(0).mono, repairs());
+    for (age, left) in [(0, 60), (59, 1), (61, 24 * 60 - 1), (23 * 60, 120), (99 * 60, 0)] {
+        repairs.follow_purge(now, Duration::from_mins(age));
+        assert_eq!(repairs.schedules[&host("b")].due, now + Duration::from_mins(left));
+    }
+    repairs.on_hint(now, host("b"));
+    repairs.follow_purge(now, Duration::ZERO);
+    assert_eq!(repairs.schedules[&host("b")].due, now);
+}
