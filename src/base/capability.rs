@@ -92,3 +92,5 @@ pub const DEFERRED_CONTEXT: u16 = limits::VERSION_15;
 pub const SANCTION_CAUSES: u16 = limits::VERSION_15;
 /// A wave records whether all its first senders were remote.
 pub const WAVE_ORIGINS: u16 = limits::VERSION_15;
+/// Hosts keep further indexes, and the search index names slices of its blocks. An older process would corrupt both.
+pub const SHORTCUTS: u16 = limits::VERSION_15;

@@ -55,7 +55,7 @@ impl Pulse {
 #[doc(hidden)]
 impl PostsQuery {
     pub fn from_parts(of: Timeline, limit: u32) -> Self {
-        Self { of, limit, since: None, before: None, after: None }
+        Self::newest(of, limit)
     }
 }
 

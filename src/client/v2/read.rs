@@ -128,7 +128,7 @@ impl TimelineRequest {
                 (Some(_), _) => cursor,
             };
             // A thread has no pages: its one response holds what fits.
-            let is_thread = matches!(self.posts, Timeline::Thread(_));
+            let is_thread = matches!(self.posts, Timeline::Thread(_) | Timeline::Context(_));
             let is_past = self.since.is_some() && self.upto.as_ref().is_some_and(|upto| cursor.covers(upto));
             if !more || self.limit == 0 || first.is_none() || is_thread || is_past {
                 if self.since.is_none() {
@@ -186,11 +186,23 @@ impl Client {
 
     /// Reads one page of a timeline, the oldest post first.
     pub async fn page(&self, of: Timeline, page: PageOf, limit: u32) -> Result<Vec<PostView>, ClientError> {
+        self.page_above(None, of, page, limit).await
+    }
+
+    /// [`Self::page`] with a [`PostsQuery::floor`].
+    #[doc(hidden)]
+    pub async fn page_above(
+        &self,
+        floor: Option<Hlc>,
+        of: Timeline,
+        page: PageOf,
+        limit: u32,
+    ) -> Result<Vec<PostView>, ClientError> {
         let (before, after) = match page {
             PageOf::Newest { before } => (before.and_then(first_of), None),
             PageOf::After(after) => (None, Some(after)),
         };
-        let mut query = build!(PostsQuery { before, after, ..PostsQuery::from_parts(of, limit) });
+        let mut query = build!(PostsQuery { before, after, floor, ..PostsQuery::from_parts(of, limit) });
         if !matches!(query.of, Timeline::Search(_)) {
             return self.posts(query).await.map(|(posts, ..)| posts);
         }

@@ -235,6 +235,7 @@ fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
 fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
     match &query.of {
         Timeline::Thread(post) => thread::read(viewer, post, query.limit),
+        Timeline::Context(at) => thread::context(viewer, *at, query.limit),
         Timeline::Versions(post) => history::read(viewer, post, query.limit),
         Timeline::At(hlc) => timelines::one(viewer, timelines::items_at(viewer.view, *hlc)),
         Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),

@@ -244,6 +244,6 @@ impl Cache {
 }
 
 /// The bound that the rest of an item's key requires. Zero stands for an empty list.
-pub(super) fn bound_of(item: &[u8]) -> Hlc {
+fn bound_of(item: &[u8]) -> Hlc {
     keys::clock(item).unwrap_or_default().max(Hlc(1))
 }

@@ -13,9 +13,8 @@ use std::hash::Hash;
 
 use serde::Serialize;
 
-use crate::replica::cache::{Cache, ListKey, bound_of};
-use crate::replica::keys;
-use crate::replica::rows::{Rows, RowsVersion, Table, Walk};
+use crate::replica::cache::{Cache, ListKey};
+use crate::replica::rows::{Rows, RowsVersion};
 use crate::replica::watched::Watched;
 use gaggle_base::time::Hlc;
 
@@ -117,17 +116,13 @@ impl<'a> Memo<'a> {
     }
 
     /// A timestamp that no item of a list is after; zero only if it has none. A new item causes no cache miss.
-    pub(crate) fn bound(&self, rows: &dyn Rows, list: ListKey) -> Hlc {
+    pub(crate) fn bound(&self, rows: &dyn Rows, list: ListKey, look_up: impl FnOnce() -> Hlc) -> Hlc {
         let mut found = None;
         self.cache.read(&mut |cache| found = cache.bound(&list, self.version));
         if let Some(bound) = found {
             return bound;
         }
-        let mut bound = Hlc::ZERO;
-        rows.descend(Table::Topics, &list, &keys::end(&list), &mut |key, _| {
-            bound = bound_of(&key[list.len()..]);
-            Walk::Stop
-        });
+        let bound = look_up();
         if rows.version().is_some() {
             self.cache.write(&mut |cache| cache.insert_bound(list, bound, self.version));
         }

@@ -79,11 +79,11 @@ fn is_first_page(query: &Query) -> bool {
     query.is_home_page() || matches!(query, Query::Personal(PersonalQuery::InboxPage(None, _)))
 }
 
-/// Whether a query reads one post, its accounts, the owner of a token, or the state of an inbox.
+/// Whether a query usually reads one post or a few, its accounts, the owner of a token, or the state of an inbox.
 fn is_small(query: &Query) -> bool {
     query.is_one_post()
         || matches!(query, Query::Profiles(names) if names.len() <= 2)
-        || matches!(query, Query::Posts(PostsQuery { of: Timeline::At(_), .. }))
+        || matches!(query, Query::Posts(PostsQuery { of: Timeline::At(_) | Timeline::Context(_), .. }))
         || matches!(query, Query::Profile(None) | Query::Personal(PersonalQuery::Inbox(_)))
 }
 

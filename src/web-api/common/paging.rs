@@ -153,6 +153,11 @@ impl Page {
         self.min
     }
 
+    /// The timestamp before which it needs no post.
+    pub(crate) fn floor(&self) -> Hlc {
+        self.since.map_or(Hlc::ZERO, |since| Hlc(since.0.saturating_add(1)))
+    }
+
     /// Whether it asks for the newest items, without any bound.
     pub(crate) fn is_first(&self) -> bool {
         self.max.or(self.since).or(self.min).is_none()

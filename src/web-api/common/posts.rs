@@ -191,8 +191,10 @@ async fn next_batch(
         if page.is_upwards() { timestamp } else { u64::MAX - timestamp }
     };
     let (mut posts, mut end) = (Vec::new(), u64::MAX);
+    // The link to newer posts has the cursor of the newest, which a further query of a poll may find.
+    let floor = (page.before().is_some() || part == PageOf::Newest { before: None }).then(|| page.floor());
     for list in lists {
-        let batch = caller.client.page(list.clone(), part, count).await?;
+        let batch = caller.client.page_above(floor, list.clone(), part, count).await?;
         // Beyond the end of this batch, the merge would miss posts of this list.
         end = batch.iter().map(position).max().map_or(end, |last| end.min(last));
         append(&mut posts, batch);

@@ -9,10 +9,11 @@ use axum::extract::Path;
 
 use crate::common::posts::find;
 use gaggle_base::limits;
-use gaggle_client::v2::{PostView, Timeline};
-use gaggle_client::{PageOf, PostId};
+use gaggle_client::v2::{Client, PostRef, PostView, Timeline};
+use gaggle_client::{ClientError, PageOf, PostId};
 use gaggle_web::error::ApiResult;
 use gaggle_web::federation::backfill;
+use gaggle_web::ids;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
@@ -21,15 +22,33 @@ pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new().get("/api/v1/statuses/{id}/context", Scope("read:statuses"), context)
 }
 
+/// A status, and at least the posts above and below it.
+async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)> {
+    let read = |of| client.page(of, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX);
+    if let Some(PostRef::Timestamp(at)) = ids::post(id) {
+        let posts = match read(Timeline::Context(at)).await {
+            Err(ClientError::Refused(_)) => Vec::new(),
+            result => result?,
+        };
+        if let Some(post) = posts.iter().find(|post| post.details.created == at) {
+            return Ok((post.clone(), posts));
+        }
+    }
+    // The cluster is older, the post is still on its way to this host, or the id is that of a boost or a retry.
+    let post = find(client, id).await?;
+    let posts = read(Timeline::Thread(post.post_id())).await?;
+    Ok((post, posts))
+}
+
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    let post = find(&caller.client, &id).await?;
+    let (post, mut posts) = read(&caller.client, &id).await?;
     let preview = gaggle_web::jobs::preview::of_opened(std::sync::Arc::clone(&caller.gateway), &post);
-    Box::pin(backfill::thread(&caller, &post, preview)).await;
-    let (thread, newest) = (|| Timeline::Thread(post.post_id()), || PageOf::Newest { before: None });
-    let mut posts = caller.client.page(thread(), newest(), limits::ANSWER_POSTS_MAX).await?;
+    if Box::pin(backfill::thread(&caller, &post, preview)).await {
+        posts = read(&caller.client, &id).await?.1;
+    }
     let top = ancestors(&post, &posts).into_iter().next();
     if Box::pin(backfill::ancestors(&caller, top.as_ref().unwrap_or(&post))).await {
-        posts = caller.client.page(thread(), newest(), limits::ANSWER_POSTS_MAX).await?;
+        posts = read(&caller.client, &id).await?.1;
     }
     let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));
     if let Some(id) = post.conversation() {

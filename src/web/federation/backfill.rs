@@ -50,9 +50,14 @@ pub async fn post(caller: &Caller, post: &PostView) -> bool {
         .await
 }
 
-/// Refreshes a remote post, and fetches all replies below it. `preview` runs under the same limits.
-pub async fn thread(caller: &Caller, post: &PostView, preview: impl Future<Output = ApiResult<()>> + Send + 'static) {
-    let Some(uri) = uri_of_post(post) else { return };
+/// Refreshes a remote post, and fetches all replies below it. `preview` runs under the same limits. Returns whether
+/// the thread may have changed.
+pub async fn thread(
+    caller: &Caller,
+    post: &PostView,
+    preview: impl Future<Output = ApiResult<()>> + Send + 'static,
+) -> bool {
+    let Some(uri) = uri_of_post(post) else { return false };
     let post = post.clone();
     run(caller, Work::Refresh, uri.clone().as_str(), async move |site, first_page| {
         let note = refresh(&site, &uri, &post).await?;
@@ -65,7 +70,7 @@ pub async fn thread(caller: &Caller, post: &PostView, preview: impl Future<Outpu
         };
         tokio::join!(replies, preview).1
     })
-    .await;
+    .await
 }
 
 /// Fetches what a thread lacks above a reply whose parent is not shown. Returns whether the thread may have changed.

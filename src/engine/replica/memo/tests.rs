@@ -3,8 +3,10 @@
 use proptest::collection::vec;
 
 use super::*;
+use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Changed, RowsMut};
+use crate::replica::rows::{Table, Walk};
 
 /// The rows after some commits.
 #[derive(Clone, Default)]
@@ -110,7 +112,7 @@ proptest::proptest! {
                     assert_eq!(memo.get(rows, (number, size), |rows| items(rows, prefix)), expected);
                     let has_any = |rows: &dyn Rows| rows.has_any(Table::Topics, prefix, &keys::end(prefix));
                     assert_eq!(memo.get(rows, (number, size), has_any), !expected.is_empty());
-                    assert!(Some(&memo.bound(rows, list(number))) >= expected.last());
+                    assert!(Some(&memo.bound(rows, list(number), || expected.last().copied().unwrap_or_default())) >= expected.last());
                 }
             }
             assert!(shared.borrow().bytes() <= bytes as u64 && shared.borrow().has_only_live_links());

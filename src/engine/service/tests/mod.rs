@@ -9,6 +9,7 @@ mod commands;
 mod commit;
 mod costs;
 mod golden;
+mod large_sites;
 mod log_digest;
 mod merge;
 mod pages;

@@ -1,8 +1,9 @@
-//! The one list of local and remote accounts. Remote accounts have no index by time or domain, so it reads all of them.
+//! The one list of local and remote accounts. The most selective index supplies candidates, and each is then checked.
 
 use super::accounts;
 use crate::social::accounts::ranking;
 use crate::social::auth::issuers;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
@@ -17,6 +18,9 @@ use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::admin_views::{AccountView, Listing};
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::selection::{AccountOrigin, Invitation, Selection};
+
+/// Up to so many sanctioned accounts or staff are sorted for each page. More are frequent enough to be found by time.
+const SORTED_MAX: usize = 2_000;
 
 /// One page of a selection, by the time at which the site first stored each account.
 pub(super) fn ids(view: View<'_>, selection: &Selection, range: TimeRange) -> Result<Listing<UserId>, Refusal> {
@@ -71,12 +75,29 @@ fn candidates<'a>(
 ) -> Box<dyn Iterator<Item = (Hlc, UserId)> + 'a> {
     let is_local =
         selection.origin == Some(AccountOrigin::Local) || selection.needs_addresses() || selection.needs_invite();
-    let users: Vec<UserId> = match &selection.among {
-        Some(among) => among.iter().filter_map(|name| names::resolve_name(view.rows, name)).collect(),
-        None if is_local => {
-            return ranking::registered(view.rows, selection.filter.name.as_deref().unwrap_or_default(), range);
+    let (rows, start) = (view.rows, selection.filter.name.as_deref().unwrap_or_default());
+    let members = || ranking::registered(rows, start, range);
+    // No index has the names that are made from ids.
+    let derived = Derived::with_shortcuts(rows).filter(|_| !start.contains('~'));
+    let users: Vec<UserId> = match (listed(view, selection), derived, &selection.domain) {
+        (Some(listed), ..) => listed,
+        _ if is_local => return members(),
+        (_, None, _) => Ids::accounts(rows).descending(None).collect(),
+        (_, Some(derived), _) if !start.is_empty() => ranking::registered(rows, start, TimeRange::ALL)
+            .map(|(_, user)| user)
+            .chain(derived.ids(Index::Handle(start)))
+            .collect(),
+        (_, Some(derived), Some(domain)) => {
+            return Box::new(derived.dated(Index::AtDomain(domain.trim_start_matches("*.")), range));
         }
-        None => Ids::accounts(view.rows).descending(None).collect(),
+        (_, Some(derived), None) => {
+            let mut local = selection.origin.is_none().then(members).into_iter().flatten().peekable();
+            let mut remote = derived.dated(Index::Remote, range).peekable();
+            return Box::new(std::iter::from_fn(move || {
+                let is_next = |one: &_| remote.peek().is_none_or(|other| (one < other) == range.from_oldest);
+                local.next_if(is_next).or_else(|| remote.next())
+            }));
+        }
     };
     let dated = users.into_iter().filter_map(|user| Some((view.registration(user)?.0.hlc, user)));
     let mut found = Vec::from_iter(dated.filter(|(at, user)| range.has_account(*at, *user)));
@@ -86,6 +107,21 @@ fn candidates<'a>(
         found.reverse();
     }
     Box::new(found.into_iter())
+}
+
+/// The accounts that a selection names, or the few that have ever had the sanction or a role that it requires.
+fn listed(view: View<'_>, Selection { among, filter, .. }: &Selection) -> Option<Vec<UserId>> {
+    let collection = match (among, filter.is_suspended, filter.is_silenced) {
+        (Some(among), ..) => {
+            return Some(among.iter().filter_map(|name| names::resolve_name(view.rows, name)).collect());
+        }
+        _ if filter.roles.is_some() => Collection::Role,
+        (_, _, Some(true)) => Collection::Silence,
+        (_, Some(true), _) => Collection::Suspend,
+        _ => return None,
+    };
+    let all = Ids::keys_of(view.rows, operator_id(), collection).descending(None);
+    Some(Vec::from_iter(all.take(SORTED_MAX + 1))).filter(|all| all.len() <= SORTED_MAX)
 }
 
 fn matches(view: View<'_>, selection: &Selection, user: UserId) -> bool {
@@ -113,8 +149,9 @@ fn is_at(view: View<'_>, user: UserId, domain: &str) -> bool {
 
 /// The accounts that a rule for a domain covers.
 pub(super) fn covered_by(view: View<'_>, domain: &str) -> Vec<UserId> {
-    let (pattern, all) = (format!("*.{domain}"), Ids::accounts(view.rows).descending(None));
-    all.filter(|user| is_at(view, *user, &pattern) && moderation::check_not_deleted(view.rows, *user).is_ok()).collect()
+    let selection = Selection { domain: Some(format!("*.{domain}")), ..Selection::default() };
+    let all = candidates(view, &selection, TimeRange::ALL).map(|(_, user)| user);
+    all.filter(|user| matches(view, &selection, *user)).collect()
 }
 
 fn invite(view: View<'_>, user: UserId) -> Option<UserId> {

@@ -1,5 +1,8 @@
 //! Carries what users have chosen about an account over to its successor.
 
+use std::collections::BTreeSet;
+
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
@@ -23,8 +26,9 @@ pub(super) fn writes(
     after: Option<UserId>,
 ) -> Page<(UserId, Vec<Operation>)> {
     let mut items = Vec::new();
-    // No index lists who has a note on an account, and moves are rare.
-    for (scanned, user) in Ids::accounts(view.rows).descending(after).enumerate() {
+    let next_of = |list| Ids::descending(list, after).take(limits::FEDERATION_ACCOUNTS_SCANNED + 1);
+    let users = BTreeSet::from_iter(concerned(view, old).into_iter().flat_map(next_of));
+    for (scanned, user) in users.into_iter().rev().enumerate() {
         if user != new && !names::is_remote(view.rows, user) {
             let one = Move { view, user, old, new };
             let notes = one.copies(&[
@@ -44,6 +48,14 @@ pub(super) fn writes(
         }
     }
     Page { items, next: None }
+}
+
+/// Lists that include everybody who has chosen something about an account.
+fn concerned(view: View<'_>, account: UserId) -> Vec<Ids<'_>> {
+    let Some(derived) = Derived::with_shortcuts(view.rows) else { return vec![Ids::accounts(view.rows)] };
+    let toggles = [Collection::Follow, Collection::Block, Collection::Mute, Collection::SuggestionDismissal];
+    let owners = toggles.map(|collection| Ids::owners_of(view.rows, collection, &RecordKey::Account(account)));
+    owners.into_iter().chain([derived.accounts(Index::Noted(account))]).collect()
 }
 
 /// A move, for one user.

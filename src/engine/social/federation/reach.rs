@@ -24,6 +24,7 @@ use super::present::{self, History};
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::moderation::causes::{self, Cause};
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -59,6 +60,7 @@ enum List {
     Named(UserId, Collection),
     /// Those who have liked, boosted or fetched a post, or voted in it.
     Marking(PostId, Collection),
+    /// At least one account for each inbox.
     Everybody,
 }
 
@@ -69,7 +71,8 @@ impl List {
             Self::FormerFollowers(user, _) => Ids::keys_of(rows, *user, Collection::FormerFollower),
             Self::Named(user, collection) => Ids::keys_of(rows, *user, *collection),
             Self::Marking(post, collection) => Ids::owners_of(rows, *collection, &RecordKey::Post(post.clone())),
-            Self::Everybody => Ids::accounts(rows),
+            Self::Everybody => Derived::with_shortcuts(rows)
+                .map_or(Ids::accounts(rows), |derived| derived.accounts(Index::FirstAtInbox)),
         }
     }
 

@@ -22,6 +22,7 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, PostId};
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
@@ -31,6 +32,19 @@ const SKIPS_WITH_INDEX: usize = 32;
 /// The thread of a post, the oldest first. If it does not fit, the ancestors come first and then authors take turns, so
 /// that nobody fills a thread alone. Accounts that the viewer hides take no space.
 pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
+    read_below(viewer, post, usize::MAX, limit)
+}
+
+/// [`read`] for the post with a timestamp, without the other replies to its ancestors.
+pub(crate) fn context(viewer: &Viewer<'_>, at: Hlc, limit: u32) -> Result<QueryResponse, Refusal> {
+    let item = timelines::items_at(viewer.view, at).into_iter().find(|item| item.kind == Kind::Post);
+    let post = item.and_then(|item| Some(PostId { author: item.user, request: item.cause(viewer.view.rows)?.request }));
+    // The other error would name the id of a post that the viewer may not know.
+    post.and_then(|post| read_below(viewer, &post, 1, limit).ok()).ok_or_else(timelines::no_such_post)
+}
+
+/// A post and its ancestors, with the replies to the first `expanded` of those.
+fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -> Result<QueryResponse, Refusal> {
     viewer.check_readable(post)?;
     let view = viewer.view;
     let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
@@ -41,7 +55,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     let mut deleted_left = limits::THREAD_REPLIES_MAX;
     // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
     // replied to themselves without end.
-    let (mut queue, mut last_queue) = (VecDeque::from(ids), VecDeque::new());
+    let (mut queue, mut last_queue) = (VecDeque::from_iter(ids.into_iter().take(expanded)), VecDeque::new());
     let (mut turns, mut below) = (Turns { derived: Derived::open(view.rows), ..Turns::default() }, BTreeSet::new());
     while let Some(id) =
         queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)

@@ -1,8 +1,11 @@
-//! A sorted set of terms in rows of Meta. One lookup shows whether any term starts with a given prefix.
+//! The sorted terms of a block of posts, in rows of Meta. One lookup finds the slices of the block that have a term with a
+//! given prefix.
 //!
 //! The terms are divided into pages. A page's key is the name of the dictionary followed by the page's last term. In a
 //! page, each term is the number of leading bytes that it shares with the one before it, the number of its other bytes,
-//! and those bytes.
+//! and those bytes. Since version 15, the number of its slices and a byte for each follow.
+
+use std::collections::BTreeSet;
 
 use crate::replica::keys;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
@@ -12,29 +15,40 @@ const PAGE_BYTES: usize = 4_076;
 /// Longer terms and prefixes are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: u8 = 128;
 
-/// A dictionary, identified by the prefix of its keys.
-pub(super) struct Dictionary(pub(super) Vec<u8>);
+/// A dictionary.
+pub(super) struct Dictionary {
+    /// The prefix of its keys.
+    pub(super) name: Vec<u8>,
+    /// Without slices, the whole block counts as slice 0.
+    pub(super) has_slices: bool,
+}
 
 impl Dictionary {
-    /// Stores the terms of a new dictionary.
-    pub(super) fn write<'a>(&self, rows: &mut dyn RowsMut, terms: impl Iterator<Item = &'a str>) {
+    /// Stores the terms of a new dictionary, each with a slice below 255.
+    pub(super) fn write<'a>(&self, rows: &mut dyn RowsMut, terms: impl Iterator<Item = (&'a str, u8)>) {
         // Most terms differ in their first bytes, and numbers are compared faster than slices.
         let first = |term: &[u8]| term.iter().chain(&[0; 8]).take(8).fold(0, |sum, byte| sum << 8 | u64::from(*byte));
-        let mut terms: Vec<(u64, &[u8])> = terms.map(truncated).map(|term| (first(term), term)).collect();
+        let mut terms = Vec::from_iter(terms.map(|(term, slice)| (first(term.as_bytes()), truncated(term), slice)));
         terms.sort_unstable();
-        let mut terms = terms.into_iter().map(|(_, term)| term).peekable();
+        terms.dedup();
+        let mut terms = terms.chunk_by(|one, next| one.1 == next.1).peekable();
         let (mut page, mut last) = (Vec::new(), &[][..]);
-        while let Some(term) = terms.next() {
-            if terms.peek().is_some_and(|next| next.starts_with(term)) {
+        let byte = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
+        while let Some(uses @ [(_, term, _), ..]) = terms.next() {
+            if !self.has_slices && terms.peek().is_some_and(|next| next[0].1.starts_with(term)) {
                 continue;
             }
             let mut shared = shared_bytes(last, term);
-            if page.len() + 2 + term.len() - shared > PAGE_BYTES {
+            if page.len() + 3 + term.len() - shared + uses.len() > PAGE_BYTES {
                 rows.put(Table::Meta, &self.key(last), &std::mem::take(&mut page));
                 shared = 0;
             }
-            page.extend([shared, term.len() - shared].map(|bytes| u8::try_from(bytes).unwrap_or(TERM_BYTES_MAX)));
+            page.extend([shared, term.len() - shared].map(byte));
             page.extend(&term[shared..]);
+            if self.has_slices {
+                page.push(byte(uses.len()));
+                page.extend(uses.iter().map(|(.., slice)| slice));
+            }
             last = term;
         }
         if !page.is_empty() {
@@ -43,21 +57,47 @@ impl Dictionary {
     }
 
     pub(super) fn delete(&self, rows: &mut dyn RowsMut) {
-        rows::delete_range(rows, Table::Meta, &self.0, &keys::end(&self.0));
+        rows::delete_range(rows, Table::Meta, &self.name, &keys::end(&self.name));
     }
 
-    /// Whether a term starts with `prefix`. If one does, so does the smallest term that is not less than `prefix`.
-    pub(super) fn has_prefix(&self, rows: &dyn Rows, prefix: &str) -> bool {
-        let (prefix, mut found) = (truncated(prefix), false);
-        rows.ascend(Table::Meta, &self.key(prefix), &keys::end(&self.0), &mut |_, page| {
-            found = page_has_prefix(page, prefix);
-            Walk::Stop
+    /// The slices that have a term with this start.
+    ///
+    /// It scans a page without rebuilding its terms. Only a term that differs from the one before it exactly where that one
+    /// differs from the prefix can match more of the prefix. One that differs earlier sorts after all matches.
+    pub(super) fn slices_with(&self, rows: &dyn Rows, prefix: &str) -> BTreeSet<u8> {
+        let (prefix, mut found) = (truncated(prefix), BTreeSet::new());
+        let start = self.key(prefix);
+        rows.ascend(Table::Meta, &start, &keys::end(&self.name), &mut |key, page| {
+            let mut matched = 0;
+            for (shared, own, slices) in self.entries(page) {
+                if shared == matched {
+                    matched += shared_bytes(own, &prefix[matched..]);
+                } else if shared < matched {
+                    break;
+                }
+                if matched == prefix.len() {
+                    found.extend(slices);
+                }
+            }
+            if key.starts_with(&start) { Walk::On } else { Walk::Stop }
         });
         found
     }
 
+    /// For each term of a page, how many bytes it shares with the one before it, its other bytes, and its slices.
+    pub(super) fn entries<'a>(&self, mut page: &'a [u8]) -> impl Iterator<Item = (usize, &'a [u8], &'a [u8])> {
+        std::iter::from_fn(move || {
+            let shared = *page.split_off_first()?;
+            let mut counted = || {
+                let count = usize::from(*page.split_off_first()?);
+                page.split_off(..count)
+            };
+            Some((shared.into(), counted()?, if self.has_slices { counted()? } else { &[0] }))
+        })
+    }
+
     fn key(&self, term: &[u8]) -> Vec<u8> {
-        [&self.0, term].concat()
+        [&self.name, term].concat()
     }
 }
 
@@ -67,30 +107,6 @@ fn truncated(term: &str) -> &[u8] {
 
 fn shared_bytes(one: &[u8], other: &[u8]) -> usize {
     one.iter().zip(other).take_while(|(one, other)| one == other).count()
-}
-
-/// For each term of a page, how many bytes it shares with the one before it, and its other bytes.
-pub(crate) fn entries(mut page: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
-    std::iter::from_fn(move || {
-        let (&[shared, length], rest) = page.split_first_chunk()?;
-        let (own, rest) = rest.split_at_checked(length.into())?;
-        page = rest;
-        Some((shared.into(), own))
-    })
-}
-
-/// Scans a page without rebuilding its terms. Only a term that differs from the one before it exactly where that one
-/// differs from the prefix can match more of the prefix. One that differs earlier sorts after all matches.
-fn page_has_prefix(page: &[u8], prefix: &[u8]) -> bool {
-    let mut matched = 0;
-    for (shared, own) in entries(page) {
-        if shared == matched {
-            matched += shared_bytes(own, &prefix[matched..]);
-        } else if shared < matched {
-            break;
-        }
-    }
-    matched == prefix.len()
 }
 
 #[cfg(test)]
@@ -104,16 +120,18 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(16))]
 
         #[test]
-        fn a_prefix_is_found_exactly_if_a_term_has_it(
-            terms in prop::collection::vec("[abé]{1,9}z{0,40}", 0..1_500),
+        fn a_prefix_finds_exactly_the_slices_of_its_terms(
+            terms in prop::collection::vec(("[abé]{1,9}z{0,40}", 0..u8::MAX), 0..1_500),
             others in prop::collection::vec("[abcé]{1,9}z?", 200),
+            has_slices: bool,
         ) {
-            let (mut rows, dictionary) = (Tables::default(), Dictionary(b"j1".into()));
-            dictionary.write(&mut rows, terms.iter().map(String::as_str));
-            Dictionary(b"j2".into()).write(&mut rows, others.iter().map(String::as_str));
-            for prefix in others.iter().chain(terms.iter().take(200)) {
-                let expected = terms.iter().any(|term| term.starts_with(prefix));
-                assert_eq!(dictionary.has_prefix(&rows, prefix), expected, "{prefix}");
+            let (mut rows, dictionary) = (Tables::default(), Dictionary { name: b"j1".into(), has_slices });
+            dictionary.write(&mut rows, terms.iter().map(|(term, slice)| (term.as_str(), *slice)));
+            Dictionary { name: b"j2".into(), has_slices }.write(&mut rows, others.iter().map(String::as_str).zip(0..));
+            for prefix in others.iter().chain(terms.iter().map(|(term, _)| term).take(200)) {
+                let expected = terms.iter().filter(|(term, _)| term.starts_with(prefix));
+                let expected = BTreeSet::from_iter(expected.map(|(_, slice)| slice * u8::from(has_slices)));
+                assert_eq!(dictionary.slices_with(&rows, prefix), expected, "{prefix}");
             }
             dictionary.delete(&mut rows);
             assert!(!rows.has_any(Table::Meta, b"j1", b"j2") && rows.has_any(Table::Meta, b"j2", b"j3"));
@@ -122,15 +140,20 @@ mod tests {
 
     #[test]
     fn a_page_has_its_released_bytes() {
-        let mut rows = Tables::default();
-        Dictionary(b"j".into()).write(&mut rows, ["goose", "go", "geese", "goose"].into_iter());
-        assert_eq!(rows.get(Table::Meta, b"jgoose").as_deref(), Some(&b"\0\x05geese\x01\x04oose"[..]));
+        let page = |has_slices| {
+            let (mut rows, terms) = (Tables::default(), ["goose", "go", "geese", "goose"]);
+            Dictionary { name: b"j".into(), has_slices }.write(&mut rows, terms.into_iter().zip(0..));
+            rows.get(Table::Meta, b"jgoose").unwrap()
+        };
+        assert_eq!(page(false), b"\0\x05geese\x01\x04oose");
+        assert_eq!(page(true), b"\0\x05geese\x01\x02\x01\x01o\x01\x01\x02\x03ose\x02\0\x03");
     }
 
     #[test]
     fn a_term_that_is_longer_than_a_key_is_found() {
-        let (mut rows, dictionary, term) = (Tables::default(), Dictionary(b"j".into()), "雁".repeat(500));
-        dictionary.write(&mut rows, [term.as_str()].into_iter());
-        assert!(dictionary.has_prefix(&rows, &term) && !dictionary.has_prefix(&rows, "雁x"));
+        let (mut rows, term) = (Tables::default(), "雁".repeat(500));
+        let dictionary = Dictionary { name: b"j".into(), has_slices: true };
+        dictionary.write(&mut rows, (0..u8::MAX).map(|slice| (term.as_str(), slice)));
+        assert_eq!([&term, "雁x"].map(|prefix| dictionary.slices_with(&rows, prefix).len()), [255, 0]);
     }
 }

@@ -1,4 +1,4 @@
-//! Search by words: a scan of all posts that may hold them ([`super::index`]), a million in a fifth of a second.
+//! Search by words: a scan of all posts that may hold them ([`super::index`]).
 //!
 //! Most rows are ruled out without decoding. Each word is located by its rarest letter, starting with the word that was
 //! most recently missing. A row is decoded only if it may contain all words, or has letters that fold to others.

@@ -46,6 +46,7 @@ impl Source {
     #[doc(hidden)]
     pub fn place(&self) -> (Table, Vec<u8>) {
         match &self.topic {
+            Some(topic @ Topic::Local) => (Table::Meta, topic.key()),
             Some(topic) => (Table::Topics, topic.key()),
             None => (Table::Posts, Vec::new()),
         }

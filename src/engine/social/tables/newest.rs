@@ -1,8 +1,11 @@
 //! What a reader caches to merge authors' lists without opening all of them.
 
+use std::cell::LazyCell;
+
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::memo::Cached;
 use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::tables::derived::{Derived, shortcuts};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::BY;
 use crate::social::tables::view::View;
@@ -56,9 +59,17 @@ pub(crate) fn follows(view: View<'_>, user: UserId) -> Option<Vec<(UserId, Times
     view.upto.covers(&stored.entries).then_some(stored.accounts)
 }
 
-/// A timestamp that none of an author's posts and boosts is after; zero only if there are none.
-pub(crate) fn bound(view: View<'_>, author: UserId) -> Hlc {
-    let mut list = [BY; 1 + keys::USER];
-    list[1..].copy_from_slice(&author.0);
-    view.memo.map_or(Hlc(u64::MAX), |memo| memo.bound(view.rows, list))
+/// Gives each author a timestamp that none of the author's posts and boosts is after; zero only if there are none.
+pub(crate) fn bounds(view: View<'_>) -> impl Fn(UserId) -> Hlc {
+    let derived = LazyCell::new(move || Derived::with_shortcuts(view.rows));
+    move |author| {
+        let mut list = [BY; 1 + keys::USER];
+        list[1..].copy_from_slice(&author.0);
+        // Hundreds of authors share a page of the shortcuts, while each list has its own.
+        let look_up = || match *derived {
+            Some(derived) => derived.newest_of(author),
+            None => shortcuts::newest_item(view.rows, author).unwrap_or_default(),
+        };
+        view.memo.map_or(Hlc(u64::MAX), |memo| memo.bound(view.rows, list, look_up))
+    }
 }

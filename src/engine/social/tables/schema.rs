@@ -215,6 +215,7 @@ impl payload::Payload for Payload {
         if effect.kind != Kind::Post || old.is_some() {
             derived::withdraw(rows, effect);
         }
+        derived::shortcuts::withdraw(rows, effect, old);
         if effect.kind == Kind::Register {
             names::unindex(rows, effect.user);
         }
@@ -240,6 +241,7 @@ impl payload::Payload for Payload {
             Kind::Post | Kind::Trim | Kind::Revision => {}
         }
         derived::cards::update(rows, effect, new.map(|(_, payload)| payload));
+        derived::shortcuts::add(rows, effect, new);
         derived::add(rows, effect);
     }
 

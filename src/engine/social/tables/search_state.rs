@@ -13,6 +13,8 @@ const KEY: &[u8] = b"search";
 /// Present once the index has no row from before version 6, whose words were folded differently. The value is
 /// the format: 2 for lists of words, or that of [`current_format`].
 const FORMAT_KEY: &[u8] = b"search format 2";
+/// The key of the timestamp before which blocks may lack slices.
+const UNSLICED_KEY: &[u8] = b"search unsliced";
 
 /// The cluster version since which posts are indexed. An older process would misread the index.
 const SINCE: u16 = capability::SEARCH_DICTIONARIES;
@@ -65,9 +67,22 @@ impl SearchState {
         rows.put(Table::Meta, FORMAT_KEY, &format);
     }
 
+    /// The timestamp before which blocks are still to get slices, if any are.
+    pub(crate) fn unsliced_before(rows: &dyn Rows, version: u16) -> Option<Hlc> {
+        let stored = || rows.get(Table::Meta, UNSLICED_KEY).and_then(|row| rows::decode(&row)).unwrap_or(Hlc(u64::MAX));
+        (version >= capability::SHORTCUTS).then(stored).filter(|end| *end > Hlc::ZERO)
+    }
+
+    pub(crate) fn set_unsliced_before(rows: &mut dyn RowsMut, end: Hlc) {
+        rows.put(Table::Meta, UNSLICED_KEY, &rows::encode(&end));
+    }
+
     /// Whether posts wait to be indexed.
     pub(super) fn is_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
-        version >= SINCE && (entries >= Self::load(rows).due || !Self::is_current(rows))
+        version >= SINCE
+            && (entries >= Self::load(rows).due
+                || !Self::is_current(rows)
+                || Self::unsliced_before(rows, version).is_some())
     }
 }
 

@@ -32,8 +32,9 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
     let adds_imported = !has_history && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
     let cached = newest::follows(view, user);
     let followed = cached.unwrap_or_else(|| view.accounts_on(user, Collection::Follow));
+    let bound = newest::bounds(view);
     let author = |(index, (id, requested)): (usize, &(UserId, Timestamp))| {
-        let newest = newest::bound(view, *id);
+        let newest = bound(*id);
         let has_posts = if has_history || adds_imported { newest > Hlc::ZERO } else { newest >= requested.hlc };
         has_posts.then_some(Author { newest, index })
     };

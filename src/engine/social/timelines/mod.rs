@@ -19,6 +19,7 @@ use crate::replica::rows::Walk;
 use crate::social::accounts;
 use crate::social::blocks;
 use crate::social::declaration::prelude::*;
+use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::Topic;
@@ -41,7 +42,11 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryRespo
     let moderator =
         matches!(query.of, Timeline::Readable | Timeline::Marked(Collection::Remove)).then(|| viewer.moderating());
     let viewer = moderator.as_ref().unwrap_or(viewer);
-    let (sources, filter) = plan(viewer, &query.of)?;
+    let (mut sources, filter) = plan(viewer, &query.of)?;
+    // Reads after a cursor, like streams, find imported and repaired posts by their replicated topics.
+    if filter == Filter::Local && query.since.is_none() && Derived::with_shortcuts(viewer.view.rows).is_some() {
+        sources = Sources::of(vec![Source::all(Topic::Local)]);
+    }
     let reader = &mut Reader::new(viewer, filter);
     Ok(match (&query.since, query.after) {
         (Some(since), _) => {
@@ -50,7 +55,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryRespo
             page
         }
         (None, Some(after)) => page::first_after(reader, &sources, after, query.limit),
-        (None, None) => page::newest(reader, &sources, query.before, query.limit),
+        (None, None) => page::newest(reader, &sources, query),
     })
 }
 
@@ -90,7 +95,12 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::Quotes(post) => (viewer.check_readable(post).map(|()| Topic::QuotesOf(post.clone()))?, Filter::Muted),
         Timeline::Direct => (Topic::Direct(viewer.user), Filter::Messages),
         Timeline::Conversation(id) => (Topic::Conversation(*id), Filter::Muted),
-        Timeline::Thread(_) | Timeline::Versions(_) | Timeline::Search(_) | Timeline::At(_) | Timeline::One(_) => {
+        Timeline::Thread(_)
+        | Timeline::Context(_)
+        | Timeline::Versions(_)
+        | Timeline::Search(_)
+        | Timeline::At(_)
+        | Timeline::One(_) => {
             return Ok((Sources::of(Vec::new()), Filter::Nothing));
         }
         _ => unknown_variant(),

@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, Repaired};
 use super::sources::Sources;
-use crate::replica::keys::Timestamp;
 use crate::replica::log;
 use crate::social::repair_notices;
 use crate::social::tables::item::Item;
@@ -78,19 +77,20 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
 pub(super) fn newest(
     reader: &mut Reader<'_>,
     sources: &Sources<'_>,
-    before: Option<Timestamp>,
-    limit: u32,
+    &PostsQuery { before, limit, floor, .. }: &PostsQuery,
 ) -> QueryResponse {
     let view = reader.viewer.view;
     let mut cursor = view.upto.clone();
-    if let Some(before) = before {
+    if before.and(floor).is_some() {
+        cursor = VersionVector::new();
+    } else if let Some(before) = before {
         // Earlier pages have delivered the items from there on.
         let later = sources.rising(view, before.hlc).filter(|item| item.timestamp >= before);
         let later = later.take(limits::ANSWER_EFFECTS_MAX).filter(|item| reader.viewer.may_know_item(item));
         let later = later.filter(|item| !item.is_imported(view.rows));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
-    newest_of(reader, sources.newest(view, before), cursor, limit)
+    newest_of(reader, sources.newest(view, floor.unwrap_or_default(), before), cursor, limit)
 }
 
 /// The first `limit` posts of items that come newest first. `cursor` is that of the response.

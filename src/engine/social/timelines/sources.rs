@@ -42,17 +42,17 @@ impl Sources<'_> {
         Merged::rising(view, &self.reaching(from), from)
     }
 
-    /// The items before a timestamp, the newest first.
-    pub(super) fn newest(&self, view: View<'_>, before: Option<Timestamp>) -> impl Iterator<Item = Item> {
+    /// The items from one timestamp on and before another, the newest first.
+    pub(super) fn newest(&self, view: View<'_>, from: Hlc, before: Option<Timestamp>) -> impl Iterator<Item = Item> {
         let (mut merged, mut closed) = (Merged::new(view, &self.lists, before), BinaryHeap::from(self.authors.clone()));
         std::iter::from_fn(move || {
-            while let Some(author) = closed.peek()
+            while let Some(author) = closed.peek().filter(|author| author.newest >= from)
                 && merged.peek().is_none_or(|next| next.timestamp.hlc <= author.newest)
             {
                 (self.open)(author.index).iter().for_each(|source| merged.add(source, before));
                 closed.pop();
             }
-            merged.next()
+            merged.next().filter(|item| item.timestamp.hlc >= from)
         })
     }
 }

@@ -11,7 +11,7 @@ use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Policy};
 use gaggle_protocol::model::users::sanction::{Source, Step};
@@ -74,4 +74,11 @@ fn sanctions_and_waves_have_their_golden_bytes() {
         sample("Wave", Value::of(&wave)),
     ];
     check("wire-15-moderation.txt", samples);
+}
+
+#[test]
+fn contexts_and_floors_have_their_golden_bytes() {
+    let mut query = PostsQuery::newest(Timeline::Context(Hlc(1)), 2);
+    query.floor = Some(Hlc(3));
+    check("wire-15-reads.txt", vec![sample("PostsQuery", Value::of(&query))]);
 }

@@ -106,6 +106,9 @@ pub enum Timeline {
     /// The public posts of other servers' accounts. Since cluster version 11.
     #[n(241)]
     Remote,
+    /// The post with this timestamp, its ancestors, and the replies below it. Since version 15.
+    #[n(242)]
+    Context(#[n(0)] Hlc),
 }
 
 impl Timeline {
@@ -185,12 +188,16 @@ pub struct PostsQuery {
     /// Return the first posts after this timestamp instead of the newest.
     #[n(4)]
     pub after: Option<Hlc>,
+    /// For callers that page by timestamp: the response may omit the posts before this one, and with `before` its cursors
+    /// may be empty. A primary before version 15 ignores it.
+    #[n(5)]
+    pub floor: Option<Hlc>,
 }
 
 impl PostsQuery {
     /// The newest posts of a timeline.
     pub fn newest(of: Timeline, limit: u32) -> Self {
-        Self { of, limit, since: None, before: None, after: None }
+        Self { of, limit, since: None, before: None, after: None, floor: None }
     }
 }
 

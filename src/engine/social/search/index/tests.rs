@@ -11,7 +11,6 @@ use crate::service::search_index::has_row;
 use crate::service::testing::host::{Host, user};
 use crate::service::testing::v1::{answer, newest_posts, three_users};
 use crate::service::trim::RetentionLimits;
-use crate::social::search::dictionary;
 use crate::social::tables::search_state::SearchState;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{Hlc, Wall};
@@ -29,11 +28,11 @@ fn index_rows(host: &Host) -> Vec<(Vec<u8>, Vec<u8>)> {
     host.rows.table(Table::Meta).into_iter().filter(|(key, _)| has_row(Table::Meta, key)).collect()
 }
 
-/// The terms of all dictionaries.
+/// The terms of all dictionaries, before version 15.
 fn all_words(host: &Host) -> String {
     let (mut all, mut term) = (Vec::new(), Vec::new());
     for (_, page) in index_rows(host).iter().filter(|(key, _)| key.starts_with(b"j")) {
-        for (shared, own) in dictionary::entries(page) {
+        for (shared, own, _) in super::dictionary(&[]).entries(page) {
             term.truncate(shared);
             term.extend(own);
             all.push(String::from_utf8(term.clone()).unwrap());
@@ -125,9 +124,9 @@ fn posts_are_indexed_once_many_are_new() {
     };
     post(&mut host, 0..10);
     assert_eq!(index_all(&mut host), 8);
-    post(&mut host, 10..70);
+    post(&mut host, 10..11);
     assert_eq!(index_all(&mut host), 8);
-    post(&mut host, 70..75);
+    post(&mut host, 11..75);
     assert_eq!(index_all(&mut host), 72);
     assert_finds_all(&host);
 }
@@ -178,6 +177,22 @@ fn the_index_of_version_7_is_used_and_kept_correct_until_it_is_replaced() {
     assert_finds_all(&host);
 }
 
+#[test]
+fn blocks_get_their_slices_one_by_one() {
+    let mut host = three_users();
+    (0..30).for_each(|words| _ = host.post(2, &text(words)));
+    let blocks = |host: &Host| Vec::from_iter(index_rows(host).into_iter().filter(|(key, _)| key[0] == b'i'));
+    for (version, row_bytes) in [(14, 8), (15, 9 + 4 * 8)] {
+        host.write(Write::RaiseVersion(version));
+        while host.store_state().is_index_due {
+            index(&mut host);
+            assert_finds_all(&host);
+            assert!(version == 14 || blocks(&host).len() == 7);
+        }
+        assert_eq!(Vec::from_iter(blocks(&host).iter().map(|(_, row)| row.len())), [row_bytes; 7]);
+    }
+}
+
 /// Reindexing a block after each edit of an old post would delay other writes.
 #[test]
 fn edited_blocks_are_reindexed_in_batches() {
@@ -190,10 +205,11 @@ fn edited_blocks_are_reindexed_in_batches() {
     };
     assert_eq!(index_all(&mut host), 18);
     let edit = |host: &mut Host, post: &PostId| _ = host.ask(2, WriteOp::edit(post.clone(), "later".parse().unwrap()));
-    posts[..60].iter().for_each(|post| edit(&mut host, post));
+    SearchState::update(&mut host.rows, |state, _| state.due = u64::MAX);
+    posts[..12].iter().for_each(|post| edit(&mut host, post));
     assert_eq!(index_all(&mut host), 0);
-    edit(&mut host, &posts[60]);
-    assert_eq!(index_all(&mut host), 17);
+    edit(&mut host, &posts[12]);
+    assert_eq!(index_all(&mut host), 5);
     assert_finds_all(&host);
 }
 
@@ -204,6 +220,7 @@ enum Step {
     Delete(prop::sample::Index),
     Edit(prop::sample::Index, u8),
     Trim(u8),
+    Upgrade,
     Index,
 }
 
@@ -214,6 +231,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => any::<prop::sample::Index>().prop_map(Step::Delete),
         1 => (any::<prop::sample::Index>(), any::<u8>()).prop_map(|(which, words)| Step::Edit(which, words)),
         1 => (0..20_u8).prop_map(Step::Trim),
+        1 => Just(Step::Upgrade),
         8 => Just(Step::Index),
     ]
 }
@@ -250,8 +268,9 @@ proptest! {
                     let since = Hlc::at(Wall(host.wall.0.saturating_sub(150 + u64::from(ago))));
                     host.write(Write::Trim(RetentionLimits { since, posts: None, rows_min: 1 }));
                 }
+                Step::Upgrade if posts.len() > 40 => _ = host.write(Write::RaiseVersion(15)),
                 Step::Index => index(&mut host),
-                Step::Delete(_) | Step::Edit(..) => {}
+                Step::Delete(_) | Step::Edit(..) | Step::Upgrade => {}
             }
         }
         assert_finds_all(&host);

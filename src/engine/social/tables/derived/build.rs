@@ -5,6 +5,7 @@
 use super::index::{Count, Index, PREFIX};
 use super::read::Derived;
 use super::rules::Keys;
+use super::shortcuts::{self, Position};
 use super::source::{Source, Span};
 use super::state::State;
 use super::{cards, text_lists, update};
@@ -22,7 +23,14 @@ use gaggle_protocol::model::posts::post::PostId;
 pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
     let lacks_cards = || version >= capability::CARDS && cards::position(rows).is_some();
     version >= capability::DERIVED_ROWS
-        && (State::load(rows) != Some(State::Ready) || update::pending(rows).is_some() || lacks_cards())
+        && (State::load(rows) != Some(State::Ready)
+            || update::pending(rows).is_some()
+            || lacks_cards()
+            || lacks_shortcuts(rows, version))
+}
+
+fn lacks_shortcuts(rows: &dyn Rows, version: u16) -> bool {
+    version >= capability::SHORTCUTS && shortcuts::position(rows) != Some(Position::End)
 }
 
 /// Says how far the build of counts and indexes is, while one is due.
@@ -42,6 +50,10 @@ pub fn build_progress(rows: &dyn Rows) -> Option<String> {
             (_, key) => format!("{} % of the records", percent(key)),
         },
         State::Ready if version < capability::CARDS => return None,
+        State::Ready if lacks_shortcuts(rows, version) => match shortcuts::position(rows) {
+            Some(Position::Accounts(key)) => format!("{} % of the lists of accounts", percent(&key)),
+            Some(Position::Posts(_) | Position::End) | None => "the local timeline".to_owned(),
+        },
         State::Ready => format!("{} % of the account cards", percent(&cards::position(rows)?)),
     })
 }
@@ -51,6 +63,9 @@ pub(crate) fn step(rows: &mut Digested<'_>, version: u16, max: usize) {
     step_keys(rows, max);
     if version >= capability::CARDS && State::load(rows) == Some(State::Ready) {
         cards::step(rows, max);
+        if lacks_shortcuts(rows, version) {
+            shortcuts::step(rows, max);
+        }
     }
 }
 
@@ -108,6 +123,7 @@ pub(crate) fn rebuilt(rows: &dyn Rows) -> Tables {
         .chain(posts)
         .for_each(|source| update::contribute(&mut built, &source, &Keys::of(rows, &source)));
     cards::add_rebuilt(rows, &mut built);
+    shortcuts::add_rebuilt(rows, &mut built);
     State::Ready.save(&mut built);
     built
 }

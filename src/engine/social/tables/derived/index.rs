@@ -21,6 +21,7 @@ const POPULAR: u8 = 6;
 const KEYS: u8 = 7;
 const FOLLOWERS: u8 = 10;
 const RANKING: u8 = 12;
+pub(super) const NEWEST: u8 = 20;
 /// Longer terms are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: usize = 32;
 
@@ -105,6 +106,20 @@ pub(crate) enum Index<'a> {
     Exceptions,
     /// The spans of sources that wait for an update: the span. The value is the next key.
     Pending,
+    /// The remote accounts, dated by their registration. This and the following are [shortcuts](super::shortcuts).
+    Remote,
+    /// Those that a rule for this domain covers, dated.
+    AtDomain(&'a str),
+    /// Those whose handle has this start: its rest and the account.
+    Handle(&'a str),
+    /// Those with the inbox and domain that have this hash: the account.
+    AtInbox(UserId),
+    /// The first account of each inbox.
+    FirstAtInbox,
+    /// The users with a note or a decision about an account: the user and the collection.
+    Noted(UserId),
+    /// The authors whose ids start like this one. The value is a timestamp that none of their posts and boosts is after.
+    Newest(UserId),
 }
 
 impl Index<'_> {
@@ -144,6 +159,13 @@ impl Index<'_> {
             Self::Revoked => site(13, &[]),
             Self::Exceptions => site(9, &[]),
             Self::Pending => site(10, &[]),
+            Self::Remote => site(14, &[]),
+            Self::AtDomain(domain) => site(15, &key_of(domain).0),
+            Self::Handle(start) => site(16, &start.as_bytes()[..start.len().min(TERM_BYTES_MAX)]),
+            Self::AtInbox(hash) => site(17, &hash.0),
+            Self::FirstAtInbox => site(18, &[]),
+            Self::Noted(account) => site(19, &account.0),
+            Self::Newest(author) => site(NEWEST, &author.0[..4]),
             Self::Usage(kind, day, hash) => name(kind, day, hash, 0),
             Self::Uses(kind, day, hash) => name(kind, day, hash, 1),
             Self::UsedIn(kind, day, hash) => name(kind, day, hash, 2),

@@ -18,6 +18,7 @@ pub(super) mod cards;
 mod index;
 mod read;
 mod rules;
+pub(super) mod shortcuts;
 mod source;
 mod state;
 mod text_lists;

@@ -26,7 +26,7 @@ impl From<PostList> for Timeline {
 impl PostsQuery {
     /// The closest query that an older process has. That process lists unlisted posts among everybody's.
     fn into_v1(self) -> Option<Question> {
-        let Self { of, mut limit, since, before, after } = self;
+        let Self { of, mut limit, since, before, after, floor: _ } = self;
         let of = match of {
             Timeline::Home | Timeline::HomeWithHistory => PostList::Home,
             Timeline::By(name) => PostList::By(name),
@@ -45,7 +45,7 @@ impl PostsQuery {
                 PostList::Versions(post)
             }
             Timeline::Direct | Timeline::Conversation(_) | Timeline::List(_) => return None,
-            Timeline::Quotes(_) | Timeline::Remote => return None,
+            Timeline::Quotes(_) | Timeline::Remote | Timeline::Context(_) => return None,
         };
         Some(Question::Timeline { of, limit, since, before, after })
     }
@@ -106,7 +106,7 @@ impl From<Question> for Query {
             Question::WhoAmI => Self::WhoAmI,
             Question::List { part, after } => Self::Names { part, after },
             Question::Timeline { of, limit, since, before, after } => {
-                Self::Posts(PostsQuery { of: of.into(), limit, since, before, after })
+                Self::Posts(PostsQuery { of: of.into(), limit, since, before, after, floor: None })
             }
             Question::Profile(name) => Self::Profile(name),
             Question::Devices => Self::Devices,
