@@ -74,7 +74,7 @@ async fn a_wave_is_gone_within_ten_clicks_and_restored_in_three() {
 
     ann.click("[data-action=hold-waves]");
     until([0, 0, 50], || spam(&bob));
-    ann.click(".wave-senders summary");
+    ann.ask("document.querySelector('.wave-senders summary').click()");
     ann.click("[data-action=leave-out]");
     until([10, 1, 50], || spam(&bob));
     ann.wait_for_text("Accounts: 19, posts: 190");
