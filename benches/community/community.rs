@@ -24,11 +24,10 @@ type Build = fn(u64, u128, [u64; 2]) -> Request;
 
 /// Each kind of request, with its share of 100. A poll has none: it waits for late posts by design, which would hide every
 /// other latency.
-const KINDS: [(&str, u64, Build); 13] = [
+const KINDS: [(&str, u64, Build); 12] = [
     ("home", 40, |me, _, _| Request::home(me)),
     ("home, older", 10, |me, _, [post, _]| Request::get(me, &format!("/api/v1/timelines/home?limit=20&max_id={post}"))),
     ("home, poll", 0, |me, _, [_, recent]| Request::get(me, &format!("/api/v1/timelines/home?since_id={recent}"))),
-    ("local", 0, |me, _, _| Request::get(me, "/api/v1/timelines/public?local=true")),
     ("notifications", 10, |me, _, _| Request::get(me, "/api/v1/notifications?limit=20")),
     ("profile", 8, |me, other, _| Request::get(me, &format!("/api/v1/accounts/{other}/statuses?limit=20"))),
     ("status", 5, |me, _, [post, _]| Request::get(me, &format!("/api/v1/statuses/{post}"))),
@@ -82,7 +81,7 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
     let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
     let mut results = Results { accounts: count, costs: Vec::new(), rates: None, errors: 0 };
-    if !options.idle {
+    if !options.idle && options.memory_mb.is_some() {
         first_reads(&cluster, habits).await?;
     }
     for (name, _, build) in KINDS.into_iter().filter(|_| !options.idle) {
