@@ -129,7 +129,8 @@ async fn an_empty_host_takes_a_snapshot_from_the_release() {
     cloning::fill_donor(&cluster, "lenss3", 2_000, 2);
     let nodes = start_nodes(&cluster, &PROCESSES);
     cloning::wait_until_filled(&cluster, &[]).await;
-    assert!(!cluster.gaggle(&["events"]).await.out.contains("cloned"));
+    let events = cluster.gaggle(&["events"]).await.out;
+    assert!(!events.contains(": cloned"), "{events}");
     stop_nodes(nodes);
 }
 

@@ -189,7 +189,7 @@ pub struct PostsQuery {
     #[n(4)]
     pub after: Option<Hlc>,
     /// For callers that page by timestamp: the response may omit the posts before this one, and with `before` its cursors
-    /// may be empty. A primary before version 15 ignores it.
+    /// may be empty. A primary before version 15 rejects it.
     #[n(5)]
     pub floor: Option<Hlc>,
 }
