@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "قاعدة لخادمه",
   "Decision of its own server": "قرار من خادمه",
   "@{name} stays restricted because of its server.": "يبقى @{name} مقيّدًا بسبب خادمه.",
+  "Languages of the public timelines": "لغات الخطوط الزمنية العامة",
+  "If you choose none, all are shown. Posts without a language are always shown.": "إن لم تختر أي لغة فستُعرض كلها. تُعرض دائمًا المنشورات التي لم تُحدَّد لغتها.",
+  "Spam: this account took part in a wave of unsolicited posts.": "محتوى مزعج: شارك هذا الحساب في موجة منشورات غير مرغوب فيها.",
 };

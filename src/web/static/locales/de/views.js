@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "Regel für seinen Server",
   "Decision of its own server": "Entscheidung seines Servers",
   "@{name} stays restricted because of its server.": "@{name} bleibt wegen seines Servers eingeschränkt.",
+  "Languages of the public timelines": "Sprachen der öffentlichen Timelines",
+  "If you choose none, all are shown. Posts without a language are always shown.": "Wenn du keine auswählst, werden alle angezeigt. Beiträge ohne Sprachangabe werden immer angezeigt.",
+  "Spam: this account took part in a wave of unsolicited posts.": "Spam: Dieses Konto war an einer Welle unerwünschter Beiträge beteiligt.",
 };

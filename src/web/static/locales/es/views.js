@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "Regla para su servidor",
   "Decision of its own server": "Decisión de su propio servidor",
   "@{name} stays restricted because of its server.": "@{name} sigue con restricciones por su servidor.",
+  "Languages of the public timelines": "Idiomas de las cronologías públicas",
+  "If you choose none, all are shown. Posts without a language are always shown.": "Si no eliges ninguno, se muestran todos. Las publicaciones sin idioma se muestran siempre.",
+  "Spam: this account took part in a wave of unsolicited posts.": "Spam: esta cuenta participó en una oleada de publicaciones no solicitadas.",
 };

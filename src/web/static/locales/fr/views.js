@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "Règle pour son serveur",
   "Decision of its own server": "Décision de son propre serveur",
   "@{name} stays restricted because of its server.": "@{name} reste restreint à cause de son serveur.",
+  "Languages of the public timelines": "Langues des fils publics",
+  "If you choose none, all are shown. Posts without a language are always shown.": "Si vous n’en choisissez aucune, toutes sont affichées. Les publications sans langue indiquée sont toujours affichées.",
+  "Spam: this account took part in a wave of unsolicited posts.": "Spam : ce compte a participé à une vague de publications non sollicitées.",
 };

@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "所属サーバーに対するルール",
   "Decision of its own server": "所属サーバーの決定",
   "@{name} stays restricted because of its server.": "@{name} は所属サーバーが理由で制限されたままです。",
+  "Languages of the public timelines": "公開タイムラインの言語",
+  "If you choose none, all are shown. Posts without a language are always shown.": "何も選ばない場合は、すべて表示されます。言語が未設定の投稿は常に表示されます。",
+  "Spam: this account took part in a wave of unsolicited posts.": "スパム：このアカウントは迷惑投稿の大量送信に関与しました。",
 };

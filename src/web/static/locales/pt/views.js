@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "Regra para o servidor da conta",
   "Decision of its own server": "Decisão do próprio servidor da conta",
   "@{name} stays restricted because of its server.": "A conta @{name} continua restrita por causa do servidor dela.",
+  "Languages of the public timelines": "Idiomas das linhas do tempo públicas",
+  "If you choose none, all are shown. Posts without a language are always shown.": "Se você não escolher nenhum, todos serão exibidos. Publicações sem idioma são sempre exibidas.",
+  "Spam: this account took part in a wave of unsolicited posts.": "Spam: esta conta participou de uma onda de publicações não solicitadas.",
 };

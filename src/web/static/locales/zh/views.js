@@ -709,4 +709,7 @@ export default {
   "Rule for its server": "针对其服务器的规则",
   "Decision of its own server": "其所在服务器的决定",
   "@{name} stays restricted because of its server.": "@{name} 因其所在服务器而仍受限制。",
+  "Languages of the public timelines": "公共时间线的语言",
+  "If you choose none, all are shown. Posts without a language are always shown.": "不选择则显示所有语言。未标注语言的帖子始终显示。",
+  "Spam: this account took part in a wave of unsolicited posts.": "垃圾信息：此账号参与了大规模发送垃圾帖子的行为。",
 };
