@@ -3,7 +3,6 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use super::marks::Marks;
 use super::preferences::Preferences;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
@@ -28,6 +27,17 @@ use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 use gaggle_protocol::model::users::personal::Annotations;
 
+/// Whether an account may have marked a post, judging by its details alone.
+type MayHave = fn(&PostDetails, UserId) -> bool;
+
+/// The toggles that a post shows for its viewer.
+const MARKS: [(Collection, MayHave); 4] = [
+    (Collection::Like, |details, _| details.likes > 0),
+    (Collection::Boost, |details, _| details.boosts > 0),
+    (Collection::Bookmark, |_, _| true),
+    (Collection::Pin, |details, user| details.user == user),
+];
+
 /// The error for a post that does not exist, and equally for one outside the viewer's audience.
 pub(crate) fn unknown_post(post: &PostId) -> Refusal {
     Refusal::new(ErrorCode::UnknownPost, format!("there is no post {}: {WHY_MISSING}", post.request))
@@ -50,7 +60,7 @@ pub struct Viewer<'a> {
     /// Whether the host has what concerns the viewer in each tree of exclusions that was looked up.
     trees: RefCell<BTreeMap<(UserId, Role), bool>>,
     /// The toggles that the account has ever used. No other needs a lookup for each post.
-    marks: OnceCell<Vec<Marks>>,
+    marks: OnceCell<Vec<(Collection, MayHave)>>,
     /// Whether the viewer has a message in each conversation that was looked up.
     pub(super) has_written_in: RefCell<BTreeMap<ConversationId, bool>>,
     pub(super) held_waves: OnceCell<HeldWaves>,
@@ -229,8 +239,11 @@ impl<'a> Viewer<'a> {
 
     /// Adds the viewer's likes, boosts, bookmarks, pins and vote to a post.
     pub(crate) fn with_marks(&self, mut post: PostView) -> PostView {
-        let used = self.marks.get_or_init(|| Marks::used_by(self.view, self.user)).iter();
-        post.details.marks = used.filter(|of| of.has(self.view, self.user, &post)).map(|of| of.collection).collect();
+        let is_used = |(collection, _): &(Collection, MayHave)| self.view.has_written(self.user, *collection);
+        let used = self.marks.get_or_init(|| MARKS.into_iter().filter(is_used).collect());
+        let possible = used.iter().filter(|(_, may_have)| may_have(&post.details, self.user));
+        let is_on = |collection: &Collection| self.view.is_on(self.user, *collection, &RecordKey::Post(post.post_id()));
+        post.details.marks = possible.map(|(collection, _)| *collection).filter(is_on).collect();
         let id = post.details.poll.is_some().then(|| post.post_id());
         if let Some((view, id)) = post.details.poll.as_mut().zip(id) {
             // Like the counts, this reflects every stored vote.

@@ -12,7 +12,6 @@ pub(crate) mod consent;
 pub(crate) mod embeds;
 pub(crate) mod event;
 mod interests;
-mod marks;
 pub(crate) mod mutes;
 mod opt_outs;
 mod preferences;
