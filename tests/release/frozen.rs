@@ -73,7 +73,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("responses-822c9c7a.txt", "f736071d9fb5221ceae175925ce8b9fa22a0f94e1d7300543eb0f3bd4ae9ad85"),
     ("wire-15-deletion.txt", "ba54b682949d757ec2948e96673273b0563b56bbb6b16dcd822169926b759bc1"),
     ("wire-15-absence.txt", "ff84f7bf9761e6c9dade5504ced4c9a48e701eeea5b47e8a1aba4ede63158455"),
-    ("wire-15-moderation.txt", "3dec34d2e2bcfe595ba59b5cd35057ca773ea2dc4a7681711fca8d1f5d03ced3"),
+    ("wire-15-moderation.txt", "eb0dfa8ec9ad33a4f2c52a22f1e573f74e8c8cca49ca7aaa8146a7005d44c00d"),
     ("wire-15-reads.txt", "5e3f05dc8d344344dce5a443db4c036114dbfb1e47a3150aa1315db2b407d155"),
 ];
 

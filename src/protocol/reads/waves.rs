@@ -14,7 +14,7 @@ pub fn cases(selection: Selection) -> Read<Vec<Case>> {
 
 /// Some senders of the case that has this wave, each with the timestamp of its first post, in descending order.
 pub fn sender_page(wave: Hlc, before: Option<Hlc>) -> Read<Listing<Sender>> {
-    Read::tagged(Query::Admin(AdminQuery::Waves(WaveQuery::SenderPage(wave, before))))
+    Read::tagged(Query::Admin(AdminQuery::WaveSenders(wave, before)))
 }
 
 /// The senders whom a suspension of that case would affect now.

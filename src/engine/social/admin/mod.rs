@@ -66,6 +66,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)?),
         AdminQuery::BulkActions(subject, range) => Value::of(&bulk::list(view, *subject, *range)),
         AdminQuery::Waves(query) => waves::read(view, user, query)?,
+        AdminQuery::WaveSenders(wave, before) => Value::of(&waves::sender_page(view, user, *wave, *before)),
         AdminQuery::Trends(kind, now, offset, limit) => {
             return Ok(trends::read_for_staff(view, *kind, *now, *offset, *limit));
         }

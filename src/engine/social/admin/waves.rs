@@ -41,21 +41,31 @@ pub(super) fn read(view: View<'_>, user: UserId, query: &WaveQuery) -> Result<Va
     if meta::version(view.rows) < capability::WAVES {
         return Err(Reason::OldCluster.into());
     }
-    let reader = || CaseReader { view, moderator: Moderator::new(view, user), newcomers: Newcomers::current(view) };
-    let find = |id: &Hlc| stored::groups(view).into_iter().find(|group| group.ids().contains(id));
     Ok(match query {
         WaveQuery::Cases(selection) => {
-            let reader = reader();
+            let reader = reader(view, user);
             Value::of(&Vec::from_iter(stored::groups(view).iter().filter_map(|group| reader.case(group, *selection))))
         }
-        WaveQuery::Senders(id) => Value::of(&find(id).map(|group| reader().targets(&group)).unwrap_or_default()),
-        WaveQuery::SenderPage(id, before) => {
-            let found = find(id).map(|group| reader().page(&group, *before)).unwrap_or_default();
-            Value::of(&Listing { is_full: found.len() == PAGE_SENDERS, found })
+        WaveQuery::Senders(id) => {
+            Value::of(&find(view, *id).map(|group| reader(view, user).targets(&group)).unwrap_or_default())
         }
         WaveQuery::Scan(cursor, now) if user == operator_id() => Value::of(&scan::read(view, cursor, *now)),
         WaveQuery::Scan(..) => return Err(Refusal::new(ErrorCode::NotOperator, "only gateways may look for waves")),
     })
+}
+
+/// The senders of a wave's case whose first posts are before a timestamp.
+pub(super) fn sender_page(view: View<'_>, user: UserId, wave: Hlc, before: Option<Hlc>) -> Listing<Sender> {
+    let found = find(view, wave).map(|group| reader(view, user).page(&group, before)).unwrap_or_default();
+    Listing { is_full: found.len() == PAGE_SENDERS, found }
+}
+
+fn find(view: View<'_>, wave: Hlc) -> Option<Group> {
+    stored::groups(view).into_iter().find(|group| group.ids().contains(&wave))
+}
+
+fn reader(view: View<'_>, user: UserId) -> CaseReader<'_> {
+    CaseReader { view, moderator: Moderator::new(view, user), newcomers: Newcomers::current(view) }
 }
 
 /// An account in a case, and the timestamps of its posts in ascending order.

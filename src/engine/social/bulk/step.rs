@@ -1,6 +1,6 @@
 //! The writes that apply or undo one part of a bulk action.
 //!
-//! An action is one more step among an account's [causes](moderation::causes), and its undo revokes that step.
+//! An action is one more step among an account's [causes], and its undo revokes that step.
 
 use super::state::{State, action_of};
 use crate::replica::rows::Walk;

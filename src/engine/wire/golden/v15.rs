@@ -11,11 +11,11 @@ use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
+use gaggle_protocol::model::requests::query::{AdminQuery, PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Policy};
 use gaggle_protocol::model::users::sanction::{Source, Step};
-use gaggle_protocol::model::users::wave::{SKETCH_BYTES, Sketch, Wave, WaveQuery};
+use gaggle_protocol::model::users::wave::{SKETCH_BYTES, Sketch, Wave};
 
 #[test]
 fn locks_have_their_golden_bytes() {
@@ -70,7 +70,7 @@ fn sanctions_and_waves_have_their_golden_bytes() {
         sample("Action.EndFollows", Value::of(&Action::EndFollows(user(), Hlc(1)))),
         sample("StandingQuery.Causes", Value::of(&StandingQuery::Causes(vec![user()]))),
         sample("StandingQuery.FollowCounts", Value::of(&StandingQuery::FollowCounts(vec![user()]))),
-        sample("WaveQuery.SenderPage", Value::of(&WaveQuery::SenderPage(Hlc(2), Some(Hlc(3))))),
+        sample("AdminQuery.WaveSenders", Value::of(&AdminQuery::WaveSenders(Hlc(2), Some(Hlc(3))))),
         sample("Wave", Value::of(&wave)),
     ];
     check("wire-15-moderation.txt", samples);

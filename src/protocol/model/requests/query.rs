@@ -328,6 +328,9 @@ pub enum AdminQuery {
     /// Those of these trends that staff have rejected.
     #[n(154)]
     RejectedTrends(#[n(0)] Vec<UserId>),
+    /// One page of the senders in the case of a wave, before a timestamp. Since cluster version 15.
+    #[n(155)]
+    WaveSenders(#[n(0)] Hlc, #[n(1)] Option<Hlc>),
 }
 
 /// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.

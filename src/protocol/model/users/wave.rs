@@ -237,7 +237,4 @@ pub enum WaveQuery {
     Senders(#[n(0)] Hlc),
     #[n(2)]
     Scan(#[n(0)] Cursor, #[n(1)] Wall),
-    /// Since version 15.
-    #[n(3)]
-    SenderPage(#[n(0)] Hlc, #[n(1)] Option<Hlc>),
 }
