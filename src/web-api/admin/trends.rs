@@ -8,7 +8,7 @@ use crate::common::paging::{PageParams, PageSize};
 use crate::feeds::trends::{NAMES, Offset, link_card, read, with_history};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::time::Wall;
-use gaggle_client::text::tag_key;
+use gaggle_client::text::trend_name;
 use gaggle_client::v2::reads::{self, Read};
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Trend, TrendKind, Value, key_of};
 use gaggle_web::entities::{dates, status, tag};
@@ -43,7 +43,7 @@ impl Item {
         let mut entity = with_history(tag::tag(&trend.name, &staff.caller.base, &[]), trend);
         entity["usable"] = true.into();
         entity["listable"] = true.into();
-        Self { hash: key_of(tag_key(&trend.name)), name: format!("#{}", trend.name), entity }
+        Self { hash: key_of(trend_name(&trend.name)), name: format!("#{}", trend.name), entity }
     }
 
     fn of_link(staff: &Staff, trend: &Trend) -> Self {

@@ -10,6 +10,7 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::names::{self, Claims, NameRow};
 use crate::social::tables::records;
 use crate::social::tables::scan::{Direction, keys_in};
+use crate::social::tables::spellings::TagIndex;
 use crate::social::tables::view::View;
 use crate::social::viewer::{Follows, Viewer};
 use gaggle_base::convert::to_usize;
@@ -19,14 +20,14 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::ListPart;
 use gaggle_protocol::model::requests::response::QueryResponse;
-use gaggle_protocol::model::text::{fold, has_word, terms};
+use gaggle_protocol::model::text::{fold, has_word, stored_fold, tag_key, terms};
 
 /// One page of the accounts in whose name or display name each word of a text starts a word, sorted by name, after the name
 /// `after`.
 pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryResponse {
     let view = viewer.view;
-    let (text, after) = (fold(text), after.to_ascii_lowercase());
-    let words: Vec<&str> = text.split_whitespace().take(limits::SEARCH_WORDS_MAX).collect();
+    let (folded, after) = (fold(text), after.to_ascii_lowercase());
+    let words: Vec<&str> = folded.split_whitespace().take(limits::SEARCH_WORDS_MAX).collect();
     let is_meant = |name: &str, user| {
         let mut missing = words.iter().filter(|word| !has_word(name, word)).peekable();
         missing.peek().is_none() || {
@@ -35,7 +36,7 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
         }
     };
     let mut found: Vec<(String, UserId)> = Vec::new();
-    for (name, user) in candidates(view.rows, &words, &after).filter(|(name, user)| is_meant(name, *user)) {
+    for (name, user) in candidates(view.rows, text, &after).filter(|(name, user)| is_meant(name, *user)) {
         // All who claim the last name belong to the page.
         if found.len() >= limits::ANSWER_PEOPLE_MAX && found.last().is_some_and(|(last, _)| *last != name) {
             break;
@@ -47,8 +48,8 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
 }
 
 /// The accounts after a name that may match all words, each with its lowercase name and sorted by it.
-fn candidates<'a>(rows: &'a dyn Rows, words: &[&str], after: &str) -> Box<dyn Iterator<Item = (String, UserId)> + 'a> {
-    if let Some(users) = with_rarest_term(rows, words) {
+fn candidates<'a>(rows: &'a dyn Rows, text: &str, after: &str) -> Box<dyn Iterator<Item = (String, UserId)> + 'a> {
+    if let Some(users) = with_rarest_term(rows, text) {
         let claim = |user| names::registration(rows, user).map(|(at, row)| (row.registered.name.folded(), at, user));
         let claims =
             BTreeSet::from_iter(users.into_iter().filter_map(claim).filter(|(name, ..)| name.as_str() > after));
@@ -59,11 +60,26 @@ fn candidates<'a>(rows: &'a dyn Rows, words: &[&str], after: &str) -> Box<dyn It
     Box::new(all.filter_map(|key| names::parse_claim_key(&key)).map(|(name, _, user)| (name, user)))
 }
 
-/// The accounts that have the rarest term of these words; `None` if it is so common that a scan fills a page sooner.
-fn with_rarest_term(rows: &dyn Rows, words: &[&str]) -> Option<Vec<UserId>> {
+/// The starts of the indexed terms that may equal a term. The index keeps vowel marks, and truncates long terms.
+fn spellings(rows: &dyn Rows, term: &str) -> Vec<String> {
+    const LETTERS_MAX: usize = 6;
+    let mut found = vec![term.to_owned()];
+    if !term.is_ascii() {
+        let start = String::from_iter(tag_key(term).chars().take(LETTERS_MAX));
+        found.extend(TagIndex::of_terms(rows, Index::Term("").key(&[])).prefixes(&start));
+    }
+    found.sort_unstable();
+    found.dedup_by(|longer, shorter| longer.starts_with(shorter.as_str()));
+    found
+}
+
+/// The accounts that have the rarest term of a text; `None` if it is so common that a scan fills a page sooner.
+fn with_rarest_term(rows: &dyn Rows, text: &str) -> Option<Vec<UserId>> {
     let derived = Derived::open(rows)?;
-    let all = words.iter().flat_map(|word| terms(word)).take(limits::SEARCH_WORDS_MAX);
-    let mut lists: Vec<_> = all.map(|term| (derived.ids(Index::Term(term)), Vec::new())).collect();
+    let accounts = |term| spellings(rows, term).into_iter().flat_map(|start| derived.ids(Index::Term(&start)));
+    let text = stored_fold(text);
+    let mut lists =
+        Vec::from_iter(terms(&text).take(limits::SEARCH_WORDS_MAX).map(|term| (accounts(term), Vec::new())));
     // With n matches, the index reads n accounts, and a scan reads page * accounts / n.
     let names = rows.count(Table::Names);
     // Only the index has remote accounts.

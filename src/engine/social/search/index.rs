@@ -23,7 +23,7 @@ use crate::social::tables::search_state::SearchState;
 use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
-use gaggle_protocol::model::text::terms;
+use gaggle_protocol::model::text::{stored_fold, terms};
 
 /// Posts in a block, in blocks of the log: one step keeps the writer for some 5 ms.
 const BLOCK: u64 = 4;
@@ -135,7 +135,11 @@ fn write_block(rows: &mut dyn RowsMut, (from, mut to): (Hlc, Hlc), posts_max: u6
                 slices.push((clock, String::new()));
             }
         }
-        let text = PostRow::decode(value).map(|post| words::searched(&*rows, key, &post)).unwrap_or_default();
+        let text = match PostRow::decode(value) {
+            Some(post) if has_slices => words::searched(&*rows, key, &post),
+            Some(post) => stored_fold(&words::texts(&*rows, key, &post)),
+            None => String::new(),
+        };
         (count, bytes) = (count + 1, bytes + text.len());
         slices.last_mut().into_iter().for_each(|(_, all)| all.extend([&text, "\n"]));
         Walk::On
@@ -190,7 +194,7 @@ impl<'a> Candidates<'a> {
         let starts = rest.strip_prefix(&[SLICED]);
         let (dictionary, mut common) =
             (Dictionary { has_slices: starts.is_some(), ..dictionary(from) }, None::<BTreeSet<u8>>);
-        for term in &self.words.terms {
+        for term in if starts.is_some() { &self.words.terms } else { &self.words.earlier_terms } {
             let found = match starts.is_some() || rest.is_empty() {
                 true => dictionary.slices_with(self.rows, term),
                 false => BTreeSet::from_iter(memchr::memmem::find(rest, term.as_bytes()).map(|_| 0)),

@@ -13,7 +13,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
 use gaggle_protocol::model::remote::RemoteContent;
-use gaggle_protocol::model::text::{fold, has_word, is_variant, terms};
+use gaggle_protocol::model::text::{NON_JOINER, fold, has_word, is_variant, stored_fold, terms};
 
 /// Letters and digits from the most frequent to the rarest, roughly as texts have them.
 const FREQUENT: &[u8] = b"etaoinsrhldcumfpgwybvkxjqz0123456789";
@@ -23,7 +23,7 @@ const PLAIN_ROW_BYTES: usize = 96;
 /// A remote post with a longer row than this may continue in other rows.
 const WHOLE_ROW_BYTES: usize = 2_500;
 
-/// The starts of words that a post must hold, whatever their case, width and Latin accents.
+/// The starts of words that a post must hold, in any spelling.
 #[derive(Debug)]
 pub(crate) struct Words {
     all: Vec<Word>,
@@ -31,6 +31,8 @@ pub(crate) struct Words {
     phrases: Vec<String>,
     /// What to look up in the index.
     pub(super) terms: Vec<String>,
+    /// Those of them for blocks from before cluster version 15, whose folding distinguishes the spellings of some scripts.
+    pub(super) earlier_terms: Vec<String>,
     /// The index of the word that was most recently missing from a row. It is probably the rarest.
     missing: Cell<usize>,
 }
@@ -44,8 +46,8 @@ struct Word {
 }
 
 impl Words {
-    pub(crate) fn new(text: &str) -> Result<Self, Refusal> {
-        let text = fold(text);
+    pub(crate) fn new(typed: &str) -> Result<Self, Refusal> {
+        let text = fold(typed).replace(NON_JOINER, "");
         let word = |word: &str| {
             let text = word.to_owned();
             let rank = |at: &usize| FREQUENT.iter().position(|byte| *byte == text.as_bytes()[*at]);
@@ -62,9 +64,10 @@ impl Words {
         }
         let phrases = phrases.into_iter().map(without_punctuation).collect();
         // Terms only rule out blocks of posts, so dropping the excess cannot lose a match.
-        let terms =
+        let terms: Vec<String> =
             all.iter().flat_map(|word| terms(&word.text)).take(limits::SEARCH_WORDS_MAX).map(str::to_owned).collect();
-        Ok(Self { all, phrases, terms, missing: Cell::new(0) })
+        let earlier_terms = terms.iter().filter(|term| has_one_spelling(term, typed)).cloned().collect();
+        Ok(Self { all, phrases, terms, earlier_terms, missing: Cell::new(0) })
     }
 
     /// Whether the search has no words, because its text had only spaces or empty quotes.
@@ -102,6 +105,12 @@ impl Words {
     }
 }
 
+/// Whether [`stored_fold`] gives a term of a search too, and its script has no spellings that only [`fold`] equates.
+fn has_one_spelling(term: &str, search: &str) -> bool {
+    let has_others = |letter| matches!(letter, '\u{370}'..='\u{3ff}' | 'е' | '\u{530}'..='\u{97f}');
+    !term.contains(has_others) && terms(&stored_fold(search)).any(|stored| stored == term)
+}
+
 pub(super) fn too_many() -> Refusal {
     let message = format!(
         "a search may have up to {} words, and be no longer than a post: remove some",
@@ -110,14 +119,20 @@ pub(super) fn too_many() -> Refusal {
     Refusal::new(ErrorCode::BadRequest, message)
 }
 
-/// What is searched of the post with this key: its warning, text, alt texts and the options of its poll.
+/// The folded [`texts`] of a post. A word with a non-joiner is found by its parts, and as a whole.
 pub(crate) fn searched(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> String {
+    let text = fold(&texts(rows, key, post));
+    if text.contains(NON_JOINER) { format!("{text}\n{}", text.replace(NON_JOINER, "")) } else { text }
+}
+
+/// The warning, text, alt texts and options of the poll of the post with this key.
+pub(super) fn texts(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> String {
     let warning = post.presentation.as_ref().and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
     let content = keys::parse_listed(key).and_then(|(_, author)| remote::content(rows, author, post));
     let remote = Vec::from_iter(content.iter().flat_map(RemoteContent::texts));
     let descriptions = post.extension.attachments.iter().flatten().flat_map(|one| &one.description);
     let further = descriptions.chain(post.extension.poll.iter().flat_map(|poll| &poll.options)).chain(&remote);
-    fold(&Vec::from_iter([warning, post.text].into_iter().chain(further.map(String::as_str))).join("\n"))
+    Vec::from_iter([warning, post.text].into_iter().chain(further.map(String::as_str))).join("\n")
 }
 
 /// The runs of consecutive letters and digits in a text.

@@ -45,13 +45,18 @@ impl<'a> TagIndex<'a> {
         Self { rows, table: Table::Settings, root: records::collection_prefix(user, Collection::FollowTag) }
     }
 
+    /// The words in local rows with this prefix, such as the terms of accounts.
+    pub(crate) fn of_terms(rows: &'a dyn Rows, root: Vec<u8>) -> Self {
+        Self { rows, table: Table::Meta, root }
+    }
+
     /// A hashtag in its stored form, and then its other spellings in this index.
     pub(crate) fn spellings(&self, tag: &str) -> Vec<String> {
         // An old follow may be stored in a form that is not composed.
         let given = if spelling::is_valid(tag) { tag.to_owned() } else { Hashtag::fold(tag) };
         let key = text::tag_key(tag);
         let is_other = |prefix: &String| {
-            *prefix != given && text::fold(prefix) == key && self.next_char(prefix, '\0') == Some('\0')
+            *prefix != given && text::tag_key(prefix) == key && self.next_char(prefix, '\0') == Some('\0')
         };
         let others: Vec<String> = self.prefixes(&key).into_iter().filter(is_other).collect();
         std::iter::once(given).chain(others).take(limits::TAG_SPELLINGS_MAX).collect()
@@ -64,13 +69,13 @@ impl<'a> TagIndex<'a> {
         let (mut found, mut stack) = (Vec::new(), vec![String::new()]);
         for _ in 0..PREFIXES_MAX {
             let Some(prefix) = stack.pop() else { break };
-            let folded = text::fold(&prefix);
+            let folded = text::tag_key(&prefix);
             let plain = key.strip_prefix(&folded).and_then(|rest| rest.chars().next());
             let mut next = self.variants_after(&prefix);
             next.extend(plain.filter(|plain| self.next_char(&prefix, *plain) == Some(*plain)));
             // The spelling without accents is visited first.
             for longer in next.into_iter().rev().map(|char| format!("{prefix}{char}")) {
-                let start: String = text::fold(&longer).nfd().collect();
+                let start: String = text::tag_key(&longer).nfd().collect();
                 if decomposed.starts_with(&start) || (folded.len() < key.len() && start.starts_with(&decomposed)) {
                     stack.push(longer);
                 }

@@ -36,7 +36,7 @@ impl Content<'_> {
         for part in text::parts(&text) {
             match part {
                 Part::Link(link) => links.push(without_noise(link)),
-                Part::Plain(words) => plain.extend([&text::fold(words), " "]),
+                Part::Plain(words) => plain.extend([&text::stored_fold(words), " "]),
                 Part::Mention(_) | Part::Hashtag(_) => {}
             }
         }

@@ -5,7 +5,7 @@
 //! numbers, punctuation and invisible characters, so those are left out. Sketches are stored: if this function changes,
 //! existing waves no longer match their posts.
 
-use gaggle_protocol::model::text::fold;
+use gaggle_protocol::model::text::stored_fold;
 use gaggle_protocol::model::users::wave::{SKETCH_BYTES, Sketch};
 
 /// The letters of a shingle.
@@ -37,7 +37,7 @@ pub(super) fn hash(letters: impl Iterator<Item = char>) -> u32 {
 
 /// The sketch of a text, unless it is too short.
 pub(crate) fn of(text: &str) -> Option<Sketch> {
-    let letters = letters(&fold(text));
+    let letters = letters(&stored_fold(text));
     (letters.len() >= LETTERS_MIN)
         .then(|| min_hash(letters.windows(SHINGLE).map(|shingle| hash(shingle.iter().copied()))))
 }

@@ -1,55 +1,81 @@
 //! Whether a filter's keyword occurs in a text.
 //!
-//! Case, width, spacing, the shape of apostrophes and the style of emoji make no difference. Unlike in search, accents do:
-//! a filter hides posts, so it must not take `año` for `ano`.
+//! Both are [folded](mod@super::fold), and spacing and the shape of quotes make no difference. An `I` is the capital of `ı`
+//! in Turkish and of `i` elsewhere, so it matches both, although those two do not match each other.
 
+use std::cell::OnceCell;
 use std::iter::successors;
 use std::ops::Range;
 
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::{decompose_compatible, is_combining_mark};
+use unicode_normalization::char::is_combining_mark;
 
-use super::fold::is_variant;
+use super::fold::{Accents, fold_with};
 use super::link;
 use super::part::is_unspaced;
 
 /// The most letters after the apostrophe of a contraction, as in `we'll` and `j'ai`. More are a word, as in `l'avion`.
 const CONTRACTION_CHARS_MAX: usize = 2;
 
-/// A keyword, in the form in which it is compared.
+/// A keyword, in the forms in which it is compared.
 #[derive(Debug)]
-pub struct Keyword(String);
+pub struct Keyword {
+    usual: String,
+    turkish: String,
+}
 
 impl Keyword {
     pub fn new(text: &str) -> Self {
-        Self(lowercase(&normalize(text)))
+        let text = normalize(text);
+        Self { usual: fold_with(&text, Accents::Kept), turkish: fold_with(&dotless(&text), Accents::Kept) }
     }
 }
 
 /// A text, prepared for many keywords.
 #[derive(Debug)]
 pub struct FilteredText {
+    usual: Reading,
+    turkish: OnceCell<Reading>,
+}
+
+impl FilteredText {
+    /// Joins the parts of a post. No keyword matches across two of them.
+    pub fn new<'a>(parts: impl Iterator<Item = &'a str>) -> Self {
+        Self { usual: Reading::new(parts.map(normalize).collect::<Vec<_>>().join("\n")), turkish: OnceCell::new() }
+    }
+
+    /// Whether the keyword occurs anywhere.
+    pub fn contains(&self, keyword: &Keyword) -> bool {
+        self.matches(keyword, |text, keyword| !keyword.is_empty() && text.lower.contains(keyword))
+    }
+
+    /// Whether the keyword occurs as a whole word. In scripts without spaces, a word may start and end anywhere.
+    pub fn has_word(&self, keyword: &Keyword) -> bool {
+        self.matches(keyword, Reading::has_word)
+    }
+
+    fn matches(&self, Keyword { usual, turkish }: &Keyword, test: fn(&Reading, &str) -> bool) -> bool {
+        let in_turkish = || self.turkish.get_or_init(|| Reading::new(dotless(&self.usual.cased)));
+        let has_dotless = || turkish.contains('ı') && (usual.contains('ı') || self.usual.lower.contains('ı'));
+        test(&self.usual, usual) || (has_dotless() && test(in_turkish(), turkish))
+    }
+}
+
+/// A text and its folded form.
+#[derive(Debug)]
+struct Reading {
     cased: String,
     lower: String,
     /// The links in `lower`.
     links: Vec<Range<usize>>,
 }
 
-impl FilteredText {
-    /// Joins the parts of a post. No keyword matches across two of them.
-    pub fn new<'a>(parts: impl Iterator<Item = &'a str>) -> Self {
-        let cased = parts.map(normalize).collect::<Vec<_>>().join("\n");
-        let lower = lowercase(&cased);
+impl Reading {
+    fn new(cased: String) -> Self {
+        let lower = fold_with(&cased, Accents::Kept);
         Self { links: link::find(&lower), cased, lower }
     }
 
-    /// Whether the keyword occurs anywhere.
-    pub fn contains(&self, Keyword(keyword): &Keyword) -> bool {
-        !keyword.is_empty() && self.lower.contains(keyword)
-    }
-
-    /// Whether the keyword occurs as a whole word. In scripts without spaces, a word may start and end anywhere.
-    pub fn has_word(&self, Keyword(keyword): &Keyword) -> bool {
+    fn has_word(&self, keyword: &str) -> bool {
         let Some(first) = keyword.chars().next() else { return false };
         let find = |from: usize| self.lower[from..].find(keyword).map(|at| from + at);
         // An occurrence inside a word may overlap a whole one, which then starts after the keyword's first word.
@@ -94,22 +120,16 @@ fn normalize(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for char in text.chars() {
         match char {
-            // Variation selectors, the soft hyphen and the word joiner.
-            '\u{fe00}'..='\u{fe0f}' | '\u{ad}' | '\u{2060}' => {}
             '‘' | '’' | 'ʼ' => plain.push('\''),
             '“' | '”' => plain.push('"'),
-            '\u{2010}' | '\u{2011}' => plain.push('-'),
-            // Its lowercase would gain a combining dot.
-            'İ' => plain.push('I'),
             _ if char.is_whitespace() && plain.ends_with(' ') => {}
             _ if char.is_whitespace() => plain.push(' '),
-            _ if is_variant(char) && char >= '\u{fb00}' => decompose_compatible(char, |part| plain.push(part)),
             _ => plain.push(char),
         }
     }
-    if plain.is_ascii() { plain } else { plain.nfc().collect() }
+    plain
 }
 
-fn lowercase(text: &str) -> String {
-    text.to_lowercase().replace('ς', "σ")
+fn dotless(text: &str) -> String {
+    text.replace('I', "ı")
 }

@@ -12,9 +12,11 @@ mod keyword;
 mod length;
 mod link;
 mod part;
+mod stored_fold;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod words;
 
 #[doc(hidden)]
 pub use compose::NO_TEXT;
@@ -22,9 +24,7 @@ pub use compose::NO_TEXT;
 pub use compose::check_length;
 pub use compose::{TextError, compose};
 #[doc(hidden)]
-pub use fold::tag_key;
-#[doc(hidden)]
-pub use fold::{VARIANTS, fold, has_word, is_variant, terms};
+pub use fold::{NON_JOINER, VARIANTS, fold, is_variant, tag_key};
 #[doc(hidden)]
 pub use keyword::{FilteredText, Keyword};
 pub use length::length;
@@ -33,7 +33,11 @@ pub use length::{graphemes, shorten_local_mentions};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 pub use part::Part;
 #[doc(hidden)]
+pub use stored_fold::{stored_fold, trend_name};
+#[doc(hidden)]
 pub use syntax::{Syntax, remote_mentions};
+#[doc(hidden)]
+pub use words::{has_word, terms};
 
 /// Divides a text into its parts, by the current rules. Every hashtag starts with the ASCII `#`; one with the full-width sign
 /// is plain text here.

@@ -130,6 +130,15 @@ fn remote_domain(text: &str) -> Option<Range<usize>> {
         .then_some(start..start + 1 + domain.len())
 }
 
+/// [`remote_domain`] for a name with other letters. Without spaces, such a text may be a local mention and further words.
+fn international_domain(text: &str) -> Option<Range<usize>> {
+    let name = run(&text[1..], |char| char.is_alphanumeric() || "_-.".contains(char));
+    let start = 1 + name.len();
+    let end = start + 1 + link::authority(text[start..].strip_prefix('@')?).len();
+    let is_domain = text[start..end].contains(['.', ':']) && !text[end..].starts_with('@');
+    (!name.is_ascii() && is_domain && Syntax::Second.mention(text).is_none()).then_some(start..end)
+}
+
 /// The range of each `@name@domain` in a text without links, and where its `@domain` starts.
 fn handles(text: &str) -> Vec<(Range<usize>, usize)> {
     let (mut found, mut from) = (Vec::new(), 0);
@@ -137,7 +146,7 @@ fn handles(text: &str) -> Vec<(Range<usize>, usize)> {
         if at < from || text[..at].ends_with(|char: char| char.is_ascii_alphanumeric() || char == '_' || char == '/') {
             continue;
         }
-        if let Some(domain) = remote_domain(&text[at..]) {
+        if let Some(domain) = remote_domain(&text[at..]).or_else(|| international_domain(&text[at..])) {
             from = at + domain.end;
             found.push((at..from, at + domain.start));
         }

@@ -3,10 +3,12 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::fold::{fold, has_word, tag_key, terms};
+use super::fold::{fold, is_variant, tag_key};
 use super::length::{length, shorten_local_mentions};
 use super::part::Part;
+use super::stored_fold::stored_fold;
 use super::syntax::Syntax;
+use super::words::{has_word, terms};
 
 fn text_of(part: Part<'_>) -> &str {
     match part {
@@ -176,6 +178,56 @@ fn width_case_and_latin_accents_fold() {
         assert_ne!(fold(one), fold(other));
     }
     assert_eq!(tag_key("＃Crème"), "creme");
+}
+
+#[test]
+fn optional_marks_and_interchangeable_letters_are_equal_for_search_hashtags_and_filters() {
+    let hides = |keyword, text| super::FilteredText::new([text].into_iter()).has_word(&super::Keyword::new(keyword));
+    for (one, other) in [
+        ("مُحَمَّد", "محمد"),
+        ("أخبار", "اخبار"),
+        ("جمـــيل", "جميل"),
+        ("کیک۱۲", "كيك١٢"),
+        ("ﺳﻼﻡ", "سلام"),
+        ("שָׁלוֹם", "שלום"),
+        ("ΚΑΛΗΜΕΡΑ", "καλημέρα"),
+        ("Ёлка", "е\u{301}лка"),
+        ("KADIN", "kadın"),
+        ("STRASSE", "Straße"),
+    ] {
+        assert_eq!((fold(one), tag_key(one)), (fold(other), tag_key(other)));
+        assert!(hides(one, other) && hides(other, one), "{one}");
+    }
+    for (one, other) in [("kır", "kir"), ("año", "ano"), ("علي", "على"), ("ज़रा", "जरा")] {
+        assert!(fold(one) == fold(other) && !hides(one, other) && !hides(other, one), "{one}");
+    }
+    for (one, other) in [("ѓ", "г"), ("ї", "і"), ("سئل", "سيل"), ("≠", "=")] {
+        assert_ne!(fold(one), fold(other));
+    }
+    assert_eq!(tag_key("می\u{200c}روم"), tag_key("میروم"));
+}
+
+/// The walk over stored spellings relies on both.
+#[test]
+fn only_variants_change_and_a_stored_key_folds_like_its_text() {
+    for char in ('a'..='\u{2fff}').chain('\u{a000}'..='\u{abff}').chain('\u{fb00}'..='\u{ffff}') {
+        for text in ['x', 'ب'].map(|base| gaggle_base::id::Hashtag::fold(&format!("{base}{char}"))) {
+            assert!(text.contains(is_variant) || tag_key(&text) == text, "{text:?}");
+            assert!(
+                !char.is_alphabetic() || ['\u{345}'].contains(&char) || fold(&stored_fold(&text)) == fold(&text),
+                "{text:?}"
+            );
+        }
+    }
+    assert_eq!(stored_fold("Ｃrème ẞ ΟΔΌς ½ it’s أَ Ё"), "creme ss οδόσ ½ it's أَ ё");
+}
+
+#[test]
+fn a_remote_name_may_have_any_letters() {
+    let found = |text: &'static str| Vec::from_iter(super::remote_mentions(text).into_iter().map(|range| &text[range]));
+    assert_eq!(found("@bär@far.example, @太郎@far.example"), ["@bär@far.example", "@太郎@far.example"]);
+    assert_eq!(found("@annさん@bob.b@far.example @東京@bob.b@far.example"), ["@bob.b@far.example"; 2]);
+    assert!(found("@annの宛先はann@far.example @東京@bob bär@far.example").is_empty());
 }
 
 #[test]

@@ -22,7 +22,7 @@ use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::tagged;
-use gaggle_protocol::model::text::{fold, terms};
+use gaggle_protocol::model::text::{stored_fold, terms};
 
 /// Adds the keys that a record contributes.
 pub(crate) type CountRule = fn(&mut Keys, LastWrite<'_>);
@@ -99,7 +99,7 @@ impl Keys {
 
     pub(crate) fn add_terms(&mut self, user: UserId, text: &str) {
         let end = [&[0][..], &user.0].concat();
-        terms(&fold(text)).for_each(|term| self.push(Index::Term(term).key(&end)));
+        terms(&stored_fold(text)).for_each(|term| self.push(Index::Term(term).key(&end)));
     }
 
     fn add_account(&mut self, rows: &dyn Rows, user: UserId) {

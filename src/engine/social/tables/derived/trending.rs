@@ -31,7 +31,7 @@ pub(crate) fn trend_names(post: &PostRow<'_>) -> BTreeMap<UserId, (TrendKind, St
     }
     let parts = post.extension.syntax.unwrap_or_default().parts(post.text);
     let tag = |part: &Part<'_>| if let Part::Hashtag(tag) = part { Some(Hashtag::fold(tag)) } else { None };
-    let tags = parts.iter().filter_map(tag).map(|tag| (key_of(text::tag_key(&tag)), (TrendKind::Tags, tag)));
+    let tags = parts.iter().filter_map(tag).map(|tag| (key_of(text::trend_name(&tag)), (TrendKind::Tags, tag)));
     tags.chain(first_link(&parts).map(|link| (key_of(link), (TrendKind::Links, link.to_owned())))).collect()
 }
 
