@@ -40,6 +40,10 @@ pub const EXCLUSIONS: u16 = limits::VERSION_10;
 pub const MULTIPLEXING: u16 = limits::VERSION_10;
 /// Replicas repair each other.
 pub const REPAIR: u16 = limits::VERSION_10;
+/// Silences, warnings and orders to delete an account.
+pub const SANCTIONS: u16 = limits::VERSION_10;
+/// Link previews have pictures.
+pub const PREVIEW_IMAGES: u16 = limits::VERSION_10;
 /// Staff are notified of reports, sign-ups and incidents.
 pub const STAFF_ALERTS: u16 = limits::VERSION_10;
 /// A scheduled post that another host has cancelled is withdrawn.
@@ -94,3 +98,5 @@ pub const SANCTION_CAUSES: u16 = limits::VERSION_15;
 pub const WAVE_ORIGINS: u16 = limits::VERSION_15;
 /// Hosts keep further indexes, and the search index names slices of its blocks. An older process would corrupt both.
 pub const SHORTCUTS: u16 = limits::VERSION_15;
+/// An account has a language for its e-mails, and chooses those of the public timelines.
+pub const LANGUAGES: u16 = limits::VERSION_15;

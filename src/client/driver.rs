@@ -311,6 +311,7 @@ impl Driver {
             }
             snapshot.director = session.director();
             snapshot.served_by = session.served_by();
+            snapshot.wire_version = session.wire_version();
         });
     }
 

@@ -2,7 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -58,6 +58,8 @@ pub(super) struct Handle {
     pub(super) tasks: Tracker,
     /// One permit for each checkpoint of an inbox that may be in progress.
     pub(super) checkpoints: Arc<Semaphore>,
+    /// The highest cluster version that it has learned.
+    pub(super) version: AtomicU16,
 }
 
 impl Client {
@@ -71,7 +73,18 @@ impl Client {
         let (permits, next_id, _stop) =
             (Arc::new(Semaphore::new(CALLS_MAX)), AtomicU64::new(0), cancel.clone().drop_guard());
         let checkpoints = Arc::new(Semaphore::new(limits::INBOX_CHECKPOINTS_MAX));
-        let session = Handle { commands, shared, permits, next_id, timeout, cancel, _stop, tasks, checkpoints };
+        let session = Handle {
+            commands,
+            shared,
+            permits,
+            next_id,
+            timeout,
+            cancel,
+            _stop,
+            tasks,
+            checkpoints,
+            version: AtomicU16::new(0),
+        };
         let client = Self { session: Arc::new(session), key: None, is_process: false, act: None };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)

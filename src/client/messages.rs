@@ -67,6 +67,8 @@ pub(super) struct Snapshot {
     pub(super) token: SessionToken,
     pub(super) director: Option<ProcessId>,
     pub(super) served_by: Option<(HostId, ProcessId)>,
+    /// The wire version of the connection to that primary.
+    pub(super) wire_version: Option<u16>,
     /// By how much the clock of the host that answered last is ahead of this machine's, in microseconds; negative if it is behind.
     pub(super) host_ahead_us: i64,
 }

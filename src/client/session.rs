@@ -191,6 +191,11 @@ impl Session {
         Some((self.cx.host(id)?, self.cx.process(id)?))
     }
 
+    /// The wire version of the connection to the primary.
+    pub(crate) fn wire_version(&self) -> Option<u16> {
+        self.cx.connections.version(self.server.current()?)
+    }
+
     /// Chooses the director, the server and the standby from the current state, then sends waiting calls and feeds.
     fn settle(&mut self) {
         while self.directors.poll(&mut self.cx) == Polled::Renewed {

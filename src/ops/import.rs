@@ -17,6 +17,7 @@ use crate::export::line::{Line, Request};
 use crate::export::respell::respelled;
 use crate::media_folder::{MediaFolder, Pushed};
 use crate::reporter::Reporter;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -83,8 +84,6 @@ struct InFlight {
 struct Known {
     /// The user names that they registered.
     names: BTreeSet<String>,
-    /// Whether the cluster has a calendar, and so is at version 10 or later.
-    has_calendar: bool,
 }
 
 /// Imports lines through an operator's client.
@@ -162,11 +161,9 @@ impl Importer<'_> {
         // A cluster that is too old for a calendar would reject these fields.
         if let Some(dated) =
             request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_audience.is_some())
+            && !self.client.supports(capability::CALENDAR).await?
         {
-            known.has_calendar = known.has_calendar || self.client.try_calendar().await?.is_some();
-            if !known.has_calendar {
-                (dated.post_created, dated.post_audience) = (None, None);
-            }
+            (dated.post_created, dated.post_audience) = (None, None);
         }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {

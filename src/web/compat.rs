@@ -1,6 +1,7 @@
 //! What a gateway does while the cluster still has processes of an older release.
 //!
-//! Each function names one capability, so that handlers know no version numbers.
+//! Handlers ask [`Client::supports`]. These functions are for what it cannot tell: capabilities from before version 10, and
+//! queries that depend on the primary's release. They send the request, and fall back if it is rejected.
 
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::Wall;
@@ -43,29 +44,4 @@ pub async fn reports(
         Some(page) => Ok(page),
         None => read_as_staff(user, reads::admin::reports(filter, range)).await,
     }
-}
-
-/// Whether the cluster stores silences, warnings and orders to delete an account.
-pub async fn has_sanctions(client: &Client) -> Result<bool, ClientError> {
-    is_version_10(client).await
-}
-
-/// Whether the cluster stores the addresses of sign-ups, their blocks, and a second e-mail address for an account.
-pub async fn has_entrance(client: &Client) -> Result<bool, ClientError> {
-    client.as_process().read(reads::entrance::is_supported()).await
-}
-
-/// Whether the cluster stores strikes, and lets a suspended user read their own data.
-pub async fn has_strikes(client: &Client) -> Result<bool, ClientError> {
-    client.read(reads::standing::has_strikes()).await
-}
-
-/// Whether the cluster stores the pictures of link previews.
-pub(crate) async fn has_preview_images(client: &Client) -> Result<bool, ClientError> {
-    is_version_10(client).await
-}
-
-/// No query returns the cluster version, but this one has introduced the calendar.
-async fn is_version_10(client: &Client) -> Result<bool, ClientError> {
-    Ok(client.try_calendar().await?.is_some())
 }

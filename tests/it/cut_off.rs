@@ -31,7 +31,7 @@ async fn cluster() -> Option<(Site, App)> {
     start(&mut site, &ALL, 0).await;
     healed(&site).await;
     let client = site.client(site.identity("A")).await;
-    site::eventually("version 10", async || client.try_calendar().await.ok().flatten().ok_or(())).await;
+    site::eventually("version 10", async || client.require(10).await).await;
     let ann = App::register(vec![site.gateway("A").to_string()], "ann");
     healed(&site).await;
     Some((site, ann))

@@ -75,6 +75,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-15-absence.txt", "ff84f7bf9761e6c9dade5504ced4c9a48e701eeea5b47e8a1aba4ede63158455"),
     ("wire-15-moderation.txt", "eb0dfa8ec9ad33a4f2c52a22f1e573f74e8c8cca49ca7aaa8146a7005d44c00d"),
     ("wire-15-reads.txt", "5e3f05dc8d344344dce5a443db4c036114dbfb1e47a3150aa1315db2b407d155"),
+    ("wire-15-languages.txt", "1a7cd1facbcd20089f5fbc06806541a521e257676d86e544cb2ecdf8761c20b0"),
 ];
 
 #[test]

@@ -245,7 +245,12 @@ impl Connections {
 
     /// Whether the server of this connection understands a wire version.
     pub(super) fn knows(&self, id: ConnId, since: u16) -> bool {
-        self.get(id).is_some_and(|conn| matches!(conn.state, State::Open { version, .. } if version >= since))
+        self.version(id) >= Some(since)
+    }
+
+    /// The wire version of an open connection.
+    pub(super) fn version(&self, id: ConnId) -> Option<u16> {
+        if let State::Open { version, .. } = self.get(id)?.state { Some(version) } else { None }
     }
 
     /// The best connection to this process: one that is open, else an attempt.

@@ -8,10 +8,12 @@
 //! same markers and profile repeatedly, so the client then plans those two commands itself, and succeeds if they change
 //! nothing.
 
+use std::sync::atomic::Ordering;
+
 use super::handle::Client;
 use super::read::PageOf;
 use crate::error::ClientError;
-use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -29,6 +31,7 @@ use gaggle_protocol::planner;
 use gaggle_protocol::planner::plan::{Facts, Plan, Step, Target};
 use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::Written;
+use gaggle_protocol::wire::health::VERSION_GAUGE;
 
 /// The result of a request that needs a newer cluster version, or `None` if the cluster is too old for it.
 pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
@@ -39,6 +42,34 @@ pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, Clien
 }
 
 impl Client {
+    /// Whether the cluster has a [capability](gaggle_base::capability) of version 10 or later. Earlier releases do not report
+    /// their version. It only rises, so this asks the primary only until the result has been `true` once.
+    #[doc(hidden)]
+    pub async fn supports(&self, capability: u16) -> Result<bool, ClientError> {
+        let known = &self.session.version;
+        let is_primary_older = || self.session.shared.read(|now| now.wire_version.is_some_and(|own| own < capability));
+        if known.load(Ordering::Relaxed) < capability && !is_primary_older() {
+            known.fetch_max(Box::pin(self.read_version()).await?, Ordering::Relaxed);
+        }
+        Ok(known.load(Ordering::Relaxed) >= capability)
+    }
+
+    /// Fails unless the cluster [supports](Self::supports) a capability.
+    #[doc(hidden)]
+    pub async fn require(&self, capability: u16) -> Result<(), ClientError> {
+        if self.supports(capability).await? { Ok(()) } else { Err(ClientError::Refused(Reason::OldCluster.into())) }
+    }
+
+    async fn read_version(&self) -> Result<u16, ClientError> {
+        let mut process = self.as_process();
+        process.reads_own_data = false;
+        if let Some(version) = process.read(reads::site::version()).await? {
+            return Ok(version);
+        }
+        let (_, health) = process.health().await?;
+        Ok(health.gauge(VERSION_GAUGE).max().and_then(|version| version.try_into().ok()).unwrap_or_default())
+    }
+
     /// Stores a password and a registration in one transaction, so that a rejected sign-up stores nothing. A primary of
     /// version 9 gets them one by one.
     #[doc(hidden)]

@@ -12,16 +12,10 @@ use gaggle_protocol::reads;
 const LEAD_IGNORED: Duration = Duration::from_secs(2);
 
 impl Client {
-    /// The cluster's calendar; `None` before cluster version 10.
-    #[doc(hidden)]
-    pub async fn try_calendar(&self) -> Result<Option<Calendar>, ClientError> {
-        self.read(reads::site::calendar()).await
-    }
-
     /// The cluster's calendar. That of an older cluster has no corrections.
     #[doc(hidden)]
     pub async fn calendar(&self) -> Result<Calendar, ClientError> {
-        Ok(self.try_calendar().await?.unwrap_or_default())
+        Ok(self.read(reads::site::calendar()).await?.unwrap_or_default())
     }
 
     /// The date of a recent timestamp. It costs a query only while timestamps are ahead of the clock. If that fails, it is

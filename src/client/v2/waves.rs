@@ -2,9 +2,9 @@
 
 use super::handle::Client;
 use crate::error::ClientError;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
-use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -47,7 +47,7 @@ impl Client {
         by: Option<UserId>,
     ) -> Result<(), ClientError> {
         // An older primary would ignore the record.
-        self.read(reads::waves::sender_page(case.id, Some(Hlc::ZERO))).await?;
+        self.require(capability::WAVE_ORIGINS).await?;
         let name = if value == Value::On { "exclude_from_wave" } else { "include_in_wave" };
         let event = Event { by, ..Event::new(name).account(sender).detail(case.id.0.to_string()) };
         let op = Operation::set(Collection::WaveDismissal, RecordKey::Id(exception(case.id, sender)), value);

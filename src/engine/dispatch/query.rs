@@ -109,6 +109,9 @@ impl QueryRequest {
     }
 
     fn evaluate_with(&self, rows: &dyn Rows, memo: Option<&Memo<'_>>) -> Result<QueryResponse, Refusal> {
+        if matches!(self.query, Query::Version) {
+            return Ok(QueryResponse::Value(Value::of(&meta::version(rows))));
+        }
         let user = self.authenticate(rows)?;
         let mut view = View::new(rows, &self.high_watermark);
         view.now = self.now;

@@ -387,6 +387,12 @@ collections! {
         /// Nobody can log in to this account, export it or delete it until its current suspension ends.
         SuspensionLock = 184,
     }
+    since gaggle_base::capability::LANGUAGES => {
+        /// The code of the language in which the site writes to the owner.
+        Locale = 185,
+        /// The codes of the languages that the owner's public timelines show, separated by spaces.
+        ReadingLanguages = 186,
+    }
 }
 
 impl Serialize for Collection {

@@ -8,11 +8,6 @@ use crate::model::users::entrance::{AddressHolder, Addresses, Decision, Entrance
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
-/// Whether the cluster is at version 14.
-pub fn is_supported() -> Read<bool> {
-    Read::new(Query::Entrance(EntranceQuery::Addresses(Vec::new(), Wall(0))), |_| Some(true)).or_empty()
-}
-
 /// The addresses of each of these accounts or applicants.
 pub fn addresses(users: Vec<UserId>, now: Wall) -> Read<Vec<Addresses>> {
     Read::tagged(Query::Entrance(EntranceQuery::Addresses(users, now))).or_empty()

@@ -13,6 +13,11 @@ pub fn totals() -> Read<(u64, u64)> {
     Read::new(Query::Totals, decoder!(Totals { accounts, posts } => (accounts, posts)))
 }
 
+/// The cluster version; `None` from an older primary.
+pub fn version() -> Read<Option<u16>> {
+    Read::tagged(Query::Version).or_empty()
+}
+
 /// The corrections of dates; `None` in an older cluster.
 pub fn calendar() -> Read<Option<Calendar>> {
     Read::tagged(Query::Calendar).or_empty()

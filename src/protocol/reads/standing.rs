@@ -17,11 +17,6 @@ pub fn strikes() -> Read<Vec<StrikeView>> {
     Read::tagged(Query::Standing(StandingQuery::Strikes)).or_empty()
 }
 
-/// Whether the cluster stores strikes.
-pub fn has_strikes() -> Read<bool> {
-    Read::new(Query::Standing(StandingQuery::Strikes), |_| Some(true)).or_empty()
-}
-
 /// One page of the accounts whose follows with the caller were cut.
 pub fn severed(after: Option<UserId>) -> Read<Page<SeveredTie>> {
     let read = Read::tagged(Query::Standing(StandingQuery::Severed(after)));

@@ -29,6 +29,9 @@ pub const UNFILLED: &str = "no_data";
 /// The gauge of the received activities that wait for a host.
 #[doc(hidden)]
 pub const DEFERRED_WAITING: &str = "deferred_activities";
+/// The gauge in which a primary reports the cluster version of its store.
+#[doc(hidden)]
+pub const VERSION_GAUGE: &str = "cluster_version";
 /// The gauge of the activities for which a gateway has found no space in that queue, since it started.
 #[doc(hidden)]
 pub const DEFERRED_OVERFLOW: &str = "deferred_overflow";

@@ -8,6 +8,7 @@ use crate::admin::account_filter::{Filter, applicants};
 use crate::admin::listing::{self, find_account};
 use crate::auth::invites;
 use crate::common::paging::PageParams;
+use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::Reason;
 use gaggle_base::id::UserId;
@@ -71,7 +72,7 @@ async fn read(staff: &Staff, selection: Selection, range: TimeRange) -> ApiResul
         return Err(ClientError::Refused(Reason::OldCluster.into()).into());
     }
     let is_remote = selection.origin == Some(AccountOrigin::Remote) || selection.domain.is_some();
-    if is_remote || (selection.filter.is_silenced.is_some() && !compat::has_sanctions(&operator).await?) {
+    if is_remote || (selection.filter.is_silenced.is_some() && !operator.supports(capability::SANCTIONS).await?) {
         return Ok(Listing { found: Vec::new(), is_full: false });
     }
     staff.read(reads::admin::accounts(selection.filter, range)).await

@@ -7,10 +7,10 @@ use serde::Deserialize;
 use crate::admin::listing;
 use crate::common::paging::PageParams;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::strike::{Decision, StrikeView};
 use gaggle_client::v2::{Collection, Operation, RecordKey, TimeRange, Value, operator_id, reads};
-use gaggle_web::compat;
 use gaggle_web::entities::strike::strike;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -52,7 +52,7 @@ async fn list(
 async fn find(staff: &Staff, id: &str) -> ApiResult<StrikeView> {
     let key = id.parse().map_err(|_| ApiError::not_found())?;
     let filed = reads::records::of_account(operator_id(), Collection::Appeal, RecordKey::Id(key));
-    let (Hlc(at), _) = compat::try_read(&staff.operator(), filed).await?.flatten().ok_or_else(ApiError::not_found)?;
+    let (Hlc(at), _) = staff.operator().read(filed.or_empty()).await?.ok_or_else(ApiError::not_found)?;
     let range = build!(TimeRange {
         after: Some(Hlc(at.saturating_sub(1))),
         before: Some(Hlc(at.saturating_add(1))),
@@ -79,7 +79,7 @@ async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Ve
     let mut ops = vec![Operation::set(Collection::AppealDecision, RecordKey::Id(view.key), Value::of(&decision))];
     let lifted = view.strike.sanction(format!("~{account}")).filter(|_| is_approved && view.is_in_force);
     // The primary ends a cause itself. A removed post has none, and neither has anything in an older cluster.
-    let has_causes = compat::try_read(&staff.operator(), reads::standing::causes(Vec::new())).await?.is_some();
+    let has_causes = staff.operator().supports(capability::SANCTION_CAUSES).await?;
     let lifted = lifted.filter(|(collection, _)| *collection == Collection::Remove || !has_causes);
     ops.extend(lifted.map(|(collection, key)| Operation::set(collection, key, Value::Off)));
     let event = Event::new(if is_approved { "approve_appeal" } else { "reject_appeal" }).account(account);

@@ -7,13 +7,12 @@ use crate::admin::accounts::respond;
 use crate::admin::listing::find_account;
 use crate::admin::reports;
 use crate::common::deletion;
+use gaggle_base::capability;
 use gaggle_base::convert;
-use gaggle_base::error::Reason;
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
 use gaggle_client::v2::sanction::Source;
 use gaggle_client::v2::strike::{Measure, Strike};
-use gaggle_client::v2::{ClientError, Collection, Operation, Profile, RecordKey, Value, key_of, reads};
-use gaggle_web::compat;
+use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Value, key_of, reads};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::params::rules::{Only, Rule};
@@ -105,7 +104,7 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
     // An older primary takes the steps one by one, and could log a resolution that it then rejects.
     if let Some((resolved, triage)) = resolution.clone()
-        && compat::has_sanctions(&staff.operator()).await?
+        && staff.operator().supports(capability::SANCTIONS).await?
     {
         match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
             Ok(true) => resolution = None,
@@ -132,13 +131,14 @@ async fn suspension(
     strike: Strike,
     lock: Option<bool>,
 ) -> ApiResult<(&'static str, Vec<Operation>)> {
-    let was_locked = match compat::try_read(&staff.operator(), reads::standing::locked(vec![profile.user])).await? {
-        Some(locked) => !locked.is_empty(),
-        // An older cluster would take the steps one by one, and suspend the account before it rejects the lock.
-        None if lock.is_some_and(|lock| lock || *is_suspended) => {
-            return Err(ClientError::Refused(Reason::OldCluster.into()).into());
-        }
-        None => *is_suspended,
+    let operator = staff.operator();
+    // An older cluster would take the steps one by one, and suspend the account before it rejects the lock.
+    if lock.is_some_and(|lock| lock || *is_suspended) {
+        operator.require(capability::SUSPENSION_LOCKS).await?;
+    }
+    let was_locked = match operator.supports(capability::SUSPENSION_LOCKS).await? {
+        true => !operator.read(reads::standing::locked(vec![profile.user])).await?.is_empty(),
+        false => *is_suspended,
     };
     let set_lock = |value| Some(set(Collection::SuspensionLock, profile, value));
     let (change, lock, strike) = match (lock, was_locked) {
@@ -180,7 +180,7 @@ async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<(
 async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let profile = &find_account(&staff, &id).await?.profile;
     // An older cluster has no silences.
-    if profile.silenced.is_some() || compat::has_sanctions(&staff.operator()).await? {
+    if profile.silenced.is_some() || staff.operator().supports(capability::SANCTIONS).await? {
         let event = Event::new("unsilence_account").account(profile.user);
         staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
         staff.caller.gateway.forget(&profile.name);
@@ -218,8 +218,7 @@ async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
 /// Rejects an action before cluster version 10. A client sends an older primary the steps one by one, so the action
 /// would be logged before it fails.
 async fn check_version(staff: &Staff) -> ApiResult<()> {
-    let error = || ClientError::Refused(Reason::OldCluster.into()).into();
-    if compat::has_sanctions(&staff.operator()).await? { Ok(()) } else { Err(error()) }
+    Ok(staff.operator().require(capability::SANCTIONS).await?)
 }
 
 fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
@@ -229,7 +228,7 @@ fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
 /// The writes that inform a local user. A cluster before version 14 has only warnings, and none for a suspension.
 async fn notice(staff: &Staff, profile: &Profile, strike: Strike) -> ApiResult<Vec<Operation>> {
     let seed = staff.caller.random()?;
-    if profile.remote.is_none() && compat::has_strikes(&staff.operator()).await? {
+    if profile.remote.is_none() && staff.operator().supports(capability::STANDING).await? {
         return Ok(vec![strike.write(seed)]);
     }
     let sanction = match strike.measure {

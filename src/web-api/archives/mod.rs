@@ -10,7 +10,7 @@ use axum::extract::Path;
 use axum::http::header;
 use axum::response::IntoResponse;
 
-use gaggle_web::compat;
+use gaggle_base::capability;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Member;
@@ -28,7 +28,7 @@ async fn download(Member { caller, .. }: Member, Path(file): Path<String>) -> Ap
     let mut caller = caller.detached();
     let permit = caller.gateway.upload_slots.archive(caller.me()?.user)?;
     // The user's records are complete, whoever is suspended or at a blocked server.
-    if compat::has_strikes(&caller.client).await? {
+    if caller.client.supports(capability::STANDING).await? {
         caller.client = caller.client.for_own_data();
     }
     let (content_type, body): (_, Body) = match lists::FILES.iter().find(|(name, _)| *name == file) {

@@ -6,11 +6,12 @@ use std::time::Duration;
 use axum::http::Uri;
 
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
+use gaggle_client::PageOf;
 use gaggle_client::v2::{Client, PostRef, PostView, Timeline, Visibility};
-use gaggle_client::{ClientError, PageOf};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -193,14 +194,9 @@ async fn next_batch(
     let (mut posts, mut end) = (Vec::new(), u64::MAX);
     // The link to newer posts has the cursor of the newest, which a further query of a poll may find.
     let floor = (page.before().is_some() || part == PageOf::Newest { before: None }).then(|| page.floor());
+    let floor = if caller.client.supports(capability::SHORTCUTS).await? { floor } else { None };
     for list in lists {
-        let batch = match caller.client.page_above(floor, list.clone(), part, count).await {
-            // A primary before version 15 rejects a floor.
-            Err(ClientError::Refused(error)) if floor.is_some() && error.code.may_need_upgrade() => {
-                caller.client.page(list.clone(), part, count).await?
-            }
-            batch => batch?,
-        };
+        let batch = caller.client.page_above(floor, list.clone(), part, count).await?;
         // Beyond the end of this batch, the merge would miss posts of this list.
         end = batch.iter().map(position).max().map_or(end, |last| end.min(last));
         append(&mut posts, batch);

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::Path;
 
 use crate::common::posts::find;
+use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_client::v2::{Client, PostRef, PostView, Timeline};
 use gaggle_client::{ClientError, PageOf, PostId};
@@ -25,7 +26,9 @@ pub(crate) fn routes() -> ApiRoutes {
 /// A status, and at least the posts above and below it.
 async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)> {
     let read = |of| client.page(of, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX);
-    if let Some(PostRef::Timestamp(at)) = ids::post(id) {
+    if let Some(PostRef::Timestamp(at)) = ids::post(id)
+        && client.supports(capability::SHORTCUTS).await?
+    {
         let posts = match read(Timeline::Context(at)).await {
             Err(ClientError::Refused(_)) => Vec::new(),
             result => result?,

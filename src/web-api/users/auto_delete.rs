@@ -8,11 +8,11 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::auth::access::{confirm_password, session_token};
+use gaggle_base::capability;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
 use gaggle_client::v2::auto_delete::{Exception, Policy};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
-use gaggle_web::compat;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim};
@@ -59,8 +59,10 @@ fn entity(policy: Option<&Policy>, now: Wall) -> Json {
 }
 
 async fn stored(caller: &Caller) -> ApiResult<Option<Policy>> {
-    let value = compat::try_read(&caller.client, reads::records::value(Collection::AutoDelete, RecordKey::Own)).await?;
-    Ok(value.and_then(|value| value.get()))
+    if !caller.client.supports(capability::ENTRANCE).await? {
+        return Ok(None);
+    }
+    Ok(caller.client.read(reads::records::value(Collection::AutoDelete, RecordKey::Own)).await?.get())
 }
 
 async fn show(User(caller): User) -> ApiResult {

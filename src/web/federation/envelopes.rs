@@ -5,7 +5,6 @@
 
 use serde_json::Value as Json;
 
-use super::recipients::if_supported;
 use super::site::Site;
 use super::{consent, documents};
 use crate::error::ApiResult;
@@ -14,7 +13,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle, post_uri};
-use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
+use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, if_upgraded, reads};
 use gaggle_federation::outgoing;
 
 /// One activity that is being turned into documents.
@@ -30,7 +29,7 @@ struct Envelope<'a> {
 pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
     // Any other activity that no longer holds has no recipients.
     let current = match matches!(outgoing.activity, Activity::Undo(..) | Activity::Toggle(_, Toggle::Block(_))) {
-        true => if_supported(site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await)?,
+        true => if_upgraded(site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await)?,
         false => None,
     };
     let mut all = Vec::new();

@@ -40,8 +40,7 @@ pub(super) async fn identify(site: &Site, parts: &Parts, signature: &Signature) 
 }
 
 async fn record(site: Site, parts: Parts, signature: Signature, posts: Vec<PostView>) -> ApiResult<()> {
-    let Some(author) = posts.first().map(|post| post.details.user) else { return Ok(()) };
-    if site.client.account_state(author).await?.and_then(|state| state.version) < Some(capability::WIDER_REACH) {
+    if posts.is_empty() || !site.client.supports(capability::WIDER_REACH).await? {
         return Ok(());
     }
     let mut found = identify(&site, &parts, &signature).await;

@@ -18,7 +18,6 @@ use url::Url;
 
 use super::accounts::Remote;
 use super::fetch::{Bounds, Fetcher};
-use super::recipients::if_supported;
 use super::site::{Site, unavailable, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
@@ -26,7 +25,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::delivery_model::Follower;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Received, ServerId, Toggle};
-use gaggle_client::v2::{Client, key_of, reads};
+use gaggle_client::v2::{Client, if_upgraded, key_of, reads};
 use gaggle_client::{Barrier, LocalStatus};
 use gaggle_federation::followers::{Digest, HEADER, Listing, Summary};
 use gaggle_federation::signature::Signature;
@@ -40,7 +39,7 @@ async fn stored(site: &Site, user: UserId) -> ApiResult<Option<BTreeMap<String, 
     let (mut all, mut after) = (BTreeMap::new(), None);
     loop {
         let response = site.client.read(reads::federation::followers(user, after)).await;
-        let Some(page) = if_supported(response)? else { return Ok(None) };
+        let Some(page) = if_upgraded(response)? else { return Ok(None) };
         all.extend(page.items.into_iter().map(|follower| (follower.uri.clone(), follower)));
         after = page.next;
         if after.is_none() {

@@ -7,10 +7,9 @@ use url::Url;
 use super::site::Site;
 use crate::error::ApiResult;
 use gaggle_base::id::UserId;
-use gaggle_client::ClientError;
 use gaggle_client::v2::delivery_model::Recipient;
 use gaggle_client::v2::federation_model::{Outgoing, Page, ServerId, Severity};
-use gaggle_client::v2::reads;
+use gaggle_client::v2::{if_upgraded, reads};
 use gaggle_federation::authority;
 
 /// A server that an activity is meant for.
@@ -33,14 +32,6 @@ fn is_account_blocked(site: &Site, (uri, handle): &(String, String)) -> bool {
     let of_handle = handle.split_once('@').and_then(|(_, domain)| site.rules.of(domain));
     of_handle.is_some_and(|rule| rule.severity == Severity::Suspend)
         || uri.parse().is_ok_and(|uri| is_blocked(site, &uri))
-}
-
-/// The response to a query of version 14; `None` if the primary is older.
-pub(super) fn if_supported<T>(result: Result<T, ClientError>) -> ApiResult<Option<T>> {
-    match result {
-        Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Ok(None),
-        result => Ok(Some(result?)),
-    }
 }
 
 /// The servers that get an activity, now or when their block ends.
@@ -72,7 +63,7 @@ pub(super) async fn of(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<S
 
 async fn page(site: &Site, outgoing: &Outgoing, after: Option<UserId>) -> ApiResult<Page<Recipient>> {
     let response = site.client.read(reads::federation::recipients(Box::new(outgoing.clone()), after)).await;
-    if let Some(page) = if_supported(response)? {
+    if let Some(page) = if_upgraded(response)? {
         return Ok(page);
     }
     let Page { items, next } = site.client.read(reads::federation::inboxes(Box::new(outgoing.clone()), after)).await?;

@@ -2,6 +2,7 @@
 
 use crate::error::ApiResult;
 use crate::server::caller::Caller;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::ClientError;
@@ -21,9 +22,9 @@ pub(super) async fn run(client: &Client, user: UserId, domain: &str) -> Result<(
 /// Does the work within the request that has stored the block, so the follows are gone when that returns. If the request
 /// is interrupted, the job finishes it.
 pub async fn begin(caller: &Caller, domain: &str) -> ApiResult<()> {
-    match run(&caller.gateway.client(), caller.me()?.user, domain).await {
-        Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => without_job(caller, domain).await,
-        result => Ok(result?),
+    match caller.client.supports(capability::BULK_ACTIONS).await? {
+        true => Ok(run(&caller.gateway.client(), caller.me()?.user, domain).await?),
+        false => without_job(caller, domain).await,
     }
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use url::Url;
 
-use crate::compat;
 use crate::media::uploads::new_id;
 use crate::server::state::Gateway;
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, MediaFiles};
 use gaggle_media::{Finished, Job, Limits, Purpose};
@@ -21,7 +21,7 @@ const TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Stores a small copy of a picture for a post of `author`. After any failure, the preview goes without it.
 pub(super) async fn copy(gateway: &Gateway, author: UserId, url: &Url, description: String) -> Option<Attachment> {
-    if !compat::has_preview_images(&gateway.client()).await.ok()? {
+    if !gateway.client().supports(capability::PREVIEW_IMAGES).await.ok()? {
         return None;
     }
     let finished = tokio::time::timeout(TIME_MAX, fetch(gateway, url)).await.ok()??;

@@ -1,12 +1,12 @@
 //! Tells an applicant who tries to log in how the sign-up stands. Only the right password reveals that.
 
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::oauth::error::oauth_error;
 use crate::oauth::sign_ups;
 use crate::server::caller::Visitor;
 use crate::server::rate_limits::Principal;
 use crate::server::unknown_tokens::{DECLINED, PENDING};
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::entrance::{Applicant, Decision};
@@ -30,7 +30,7 @@ fn pending() -> ApiError {
 /// Fails if a name and a stretched password are those of a recent applicant who has no account.
 pub(super) async fn check_recent(visitor: &Visitor, name: &str, proof: &str) -> ApiResult<()> {
     let client = visitor.gateway.client();
-    if !compat::has_entrance(&client).await? {
+    if !client.supports(capability::ENTRANCE).await? {
         return Ok(());
     }
     let stored = client.account_record(operator_id(), Collection::Applicant, key(name)).await?.get::<Applicant>();

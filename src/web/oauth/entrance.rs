@@ -9,15 +9,15 @@ use data_encoding::HEXLOWER;
 use ring::digest;
 use tokio::time::sleep;
 
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
 use crate::server::state::Gateway;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, micros};
 use gaggle_client::ClientError;
 use gaggle_client::v2::entrance::{AddressHolder, EmailBlock, IpSeverity};
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded, operator_id, reads};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, operator_id, reads};
 use gaggle_federation::discovery::parse_domain;
 
 /// The pause between two reads of the blocks of IP addresses.
@@ -36,7 +36,7 @@ pub(crate) async fn maintain(gateway: Arc<Gateway>) {
         tracing::warn!("people.confirm_email has no effect until email.from and email.smtp are set");
     }
     let (client, mut is_published) = (gateway.client(), false);
-    while !compat::has_entrance(&client).await.unwrap_or(false) {
+    while !client.supports(capability::ENTRANCE).await.unwrap_or(false) {
         sleep(RELOAD_PAUSE).await;
     }
     loop {
@@ -65,7 +65,9 @@ pub(super) async fn check_sign_up(visitor: &Visitor, user: UserId, email: Option
     }
     if requires_confirmation(gateway) {
         email.ok_or_else(|| ApiError::invalid("E-mail address is required"))?;
-        if_upgraded(publish_setting(gateway).await)?;
+        if gateway.client().supports(capability::ENTRANCE).await? {
+            publish_setting(gateway).await?;
+        }
     }
     let Some(address) = email.map(str::trim) else { return Ok(()) };
     check_not_blocked(gateway, address).await?;
@@ -80,7 +82,7 @@ pub async fn check_address(gateway: &Gateway, user: UserId, address: &str) -> Ap
 
 async fn check_not_blocked(gateway: &Gateway, address: &str) -> ApiResult<()> {
     let client = gateway.client();
-    if !compat::has_entrance(&client).await? {
+    if !client.supports(capability::ENTRANCE).await? {
         return Ok(());
     }
     for block in covering(address) {
@@ -128,7 +130,7 @@ pub(super) async fn note_sign_up(visitor: &Visitor, user: UserId, more: Option<O
     let client = visitor.gateway.client();
     let mut ops = vec![Operation::set(Collection::SignUpAddress, RecordKey::Id(user), Value::of(&visitor.ip))];
     ops.extend(more);
-    if compat::has_entrance(&client).await.unwrap_or(false)
+    if client.supports(capability::ENTRANCE).await.unwrap_or(false)
         && let Err(error) = client.write_all(ops).await
     {
         tracing::warn!(%error, "cannot store the IP address of a sign-up");

@@ -9,7 +9,6 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
 use url::{Host, Url};
 
-use crate::compat;
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
@@ -17,6 +16,7 @@ use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
+use gaggle_base::capability;
 use gaggle_base::convert::text;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
@@ -88,7 +88,7 @@ pub async fn set_address(
 ) -> ApiResult<()> {
     let value = Value::of(&EmailAddress { address, confirmation: Some(typed_code()?) });
     let has_confirmed = client.read(reads::auth::security()).await?.email.is_some_and(|old| old.confirmation.is_none());
-    let is_second = has_confirmed && compat::has_entrance(client).await?;
+    let is_second = has_confirmed && client.supports(capability::ENTRANCE).await?;
     ops.push(Operation::set_own(if is_second { Collection::NewEmailAddress } else { Collection::EmailAddress }, value));
     client.write_all(ops).await?;
     let profile = client.profile(None).await?;

@@ -86,7 +86,7 @@ async fn start(receiver: SocketAddr, smtp: &str) -> Site {
     site.start(&ids).await;
     site.wait("B", "the gateways", |status| states(status) == ["ready"; 3]).await;
     let client = site.client(site.identity("B")).await;
-    eventually("version 10", async || client.try_calendar().await.ok().flatten().ok_or(())).await;
+    eventually("version 10", async || client.require(10).await).await;
     site
 }
 

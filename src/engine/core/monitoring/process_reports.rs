@@ -20,6 +20,7 @@ use gaggle_base::limits::{self};
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Topology;
 use gaggle_protocol::model::cluster::alert::ActiveAlarm;
+use gaggle_protocol::wire::health::VERSION_GAUGE;
 
 /// The most alarms, and the most gauges, that are kept for one process.
 const ITEMS_MAX: usize = 32;
@@ -27,8 +28,6 @@ const ITEMS_MAX: usize = 32;
 const DOWN: &str = "down";
 /// The code for a running process whose report has not arrived.
 const UNREPORTED: &str = "unreported";
-/// The gauge in which a primary reports the version of its store.
-const VERSION_GAUGE: &str = "cluster_version";
 
 /// The latest report of each process.
 #[derive(Debug)]

@@ -19,6 +19,8 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("set preferences for", "set preferences for"),
     declare(Collection::ReadingPreferences, Own, typed::<ReadingPreferences>(), Owner(ANY), Private)
         .verb("set preferences for", "set preferences for"),
+    declare(Collection::Locale, Own, Text(20), Owner(ANY), Local).verb("set", "set").flags(&[PrecedesAccount]),
+    declare(Collection::ReadingLanguages, Own, Text(1_000), Owner(ANY), Private).verb("set", "set"),
     declare(Collection::Avatar, Own, Media, Owner(ANY), Public).verb("set a picture for", "set a picture for"),
     declare(Collection::Header, Own, Media, Owner(ANY), Public).verb("set a header for", "set a header for"),
     declare(Collection::ProfileExtras, Own, large::<ProfileExtras>(), Owner(ANY), Private)

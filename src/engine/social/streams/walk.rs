@@ -479,7 +479,10 @@ fn listed(viewers: &Viewers<'_>, streams: Vec<(Slot, Filter)>, by: UserId, post:
         if *filter == Filter::Messages {
             return reach::delivers(&viewers.get(*slot), post.timestamp(), post.details());
         }
-        *filter != Filter::Public || (is_public && !is_limited(*slot))
+        if *filter == Filter::Languages && !viewers.get(*slot).preferences.public_admits(post.details()) {
+            return false;
+        }
+        !matches!(filter, Filter::Public | Filter::Languages) || (is_public && !is_limited(*slot))
     };
     streams.into_iter().filter(keeps).map(|(slot, _)| slot).collect()
 }

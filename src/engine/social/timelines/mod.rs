@@ -73,9 +73,9 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
             return Ok((home::sources(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory));
         }
         Timeline::List(id) => return Ok((Sources::of(list(viewer, *id)), Filter::List(*id))),
-        Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Public)),
+        Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Languages)),
         Timeline::Local => return Ok((Sources::of(vec![Source::POSTS]), Filter::Local)),
-        Timeline::Remote => (Topic::Remote, Filter::Public),
+        Timeline::Remote => (Topic::Remote, Filter::Languages),
         Timeline::Readable => return Ok((Sources::of(vec![Source::POSTS]), Filter::Muted)),
         Timeline::By(name) => (Topic::By(account(name)?), Filter::Boosts),
         Timeline::Profile(name) => {

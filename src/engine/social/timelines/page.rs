@@ -90,7 +90,8 @@ pub(super) fn newest(
         let later = later.filter(|item| !item.is_imported(view.rows));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
-    newest_of(reader, sources.newest(view, floor.unwrap_or_default(), before), cursor, limit)
+    let items = sources.newest(view, floor.unwrap_or_default(), before).take(reader.items_max());
+    newest_of(reader, items, cursor, limit)
 }
 
 /// The first `limit` posts of items that come newest first. `cursor` is that of the response.

@@ -24,6 +24,16 @@ use gaggle_protocol::model::users::personal::{
 /// A filter with its rules, and their keywords as they are compared.
 type LoadedFilter = (u64, FilterSettings, Vec<(FilterRule, Option<Keyword>)>);
 
+/// Whether a post is in one of these languages or a regional form of it. Without a language on either side, it is.
+fn is_in_languages(details: &PostDetails, languages: &[String]) -> bool {
+    let is_wanted = |language: &str| {
+        let primary = language.split('-').next().unwrap_or(language);
+        languages.iter().any(|wanted| wanted.eq_ignore_ascii_case(language) || wanted.eq_ignore_ascii_case(primary))
+    };
+    let language = details.presentation.as_ref().and_then(|how| how.language.as_ref());
+    languages.is_empty() || language.is_none_or(|language| is_wanted(language.as_str()))
+}
+
 /// The settings of one account.
 pub struct Preferences<'a> {
     view: View<'a>,
@@ -33,6 +43,7 @@ pub struct Preferences<'a> {
     /// The ids of the exclusive lists.
     exclusive: OnceCell<Vec<u64>>,
     filters: OnceCell<Vec<LoadedFilter>>,
+    languages: OnceCell<Vec<String>>,
     has_muted_threads: OnceCell<bool>,
     /// Whether each post that was looked at is in a muted thread.
     muted: RefCell<BTreeMap<PostId, bool>>,
@@ -40,8 +51,8 @@ pub struct Preferences<'a> {
 
 impl<'a> Preferences<'a> {
     pub(super) fn new(view: View<'a>, user: UserId) -> Self {
-        let (is_used, exclusive, filters, has_muted_threads, muted) = Default::default();
-        Self { view, user, is_used, exclusive, filters, has_muted_threads, muted }
+        let (is_used, exclusive, filters, languages, has_muted_threads, muted) = Default::default();
+        Self { view, user, is_used, exclusive, filters, languages, has_muted_threads, muted }
     }
 
     /// Whether the account has ever written to a collection that changes its timelines or notifications.
@@ -92,12 +103,18 @@ impl<'a> Preferences<'a> {
         if details.boosted_by.is_some() {
             return !hides_boosts;
         }
-        let is_wanted = |language: &str| {
-            let primary = language.split('-').next().unwrap_or(language);
-            languages.iter().any(|wanted| wanted.eq_ignore_ascii_case(language) || wanted.eq_ignore_ascii_case(primary))
-        };
-        let language = details.presentation.as_ref().and_then(|how| how.language.as_ref());
-        languages.is_empty() || language.is_none_or(|language| is_wanted(language.as_str()))
+        is_in_languages(details, &languages)
+    }
+
+    /// The languages of the account's public timelines. None means all.
+    pub(crate) fn languages(&self) -> &[String] {
+        let stored = || self.view.text(self.user, Collection::ReadingLanguages);
+        self.languages.get_or_init(|| stored().split_whitespace().map(str::to_owned).collect())
+    }
+
+    /// Whether those languages leave a post in the public timelines.
+    pub(crate) fn public_admits(&self, details: &PostDetails) -> bool {
+        details.user == self.user || is_in_languages(details, self.languages())
     }
 
     /// Whether exclusive lists and follow options leave a post in the home timeline.

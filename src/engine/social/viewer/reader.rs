@@ -26,6 +26,8 @@ pub(crate) enum Filter {
     Muted,
     /// Those, posts that are not public, and silenced accounts that the viewer does not follow.
     Public,
+    /// Those and the languages that the viewer does not read.
+    Languages,
     /// Those and the posts of other servers.
     Local,
     /// What [`Self::Public`] omits, and the posts of accounts that opted out of search, except posts that the viewer wrote, received or marked.
@@ -60,6 +62,13 @@ impl<'a> Reader<'a> {
         let interests = Interests::new(viewer.view, viewer.user);
         let interests = if filter == Filter::HomeWithHistory { interests.with_history() } else { interests };
         Self { viewer, renderer: Renderer::new(viewer.view), interests, filter }
+    }
+
+    /// How many items a page may visit. A language that nobody writes must not cost a scan of all posts.
+    pub(crate) fn items_max(&self) -> usize {
+        const WITH_LANGUAGES: usize = 10_000;
+        let selects = matches!(self.filter, Filter::Languages | Filter::Local);
+        if selects && !self.viewer.preferences.languages().is_empty() { WITH_LANGUAGES } else { usize::MAX }
     }
 
     /// Whether an item has a post that [`Self::read`] would consider. This is cheaper, because it counts nothing.
@@ -115,8 +124,9 @@ impl<'a> Reader<'a> {
                 Filter::Messages => {
                     !self.interests.hides(details.user) && reach::delivers(self.viewer, item.timestamp, details)
                 }
-                Filter::Public | Filter::Local => {
+                Filter::Public | Filter::Languages | Filter::Local => {
                     details.visibility() == Visibility::Public
+                        && (self.filter == Filter::Public || self.viewer.preferences.public_admits(details))
                         && !self.interests.hides(details.user)
                         && !self.interests.is_limited(details.user)
                 }

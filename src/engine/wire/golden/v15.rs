@@ -82,3 +82,9 @@ fn contexts_and_floors_have_their_golden_bytes() {
     query.floor = Some(Hlc(3));
     check("wire-15-reads.txt", vec![sample("PostsQuery", Value::of(&query))]);
 }
+
+#[test]
+fn languages_and_the_query_of_the_version_have_their_golden_bytes() {
+    let collections = sample("Collections", [Collection::Locale, Collection::ReadingLanguages]);
+    check("wire-15-languages.txt", vec![collections, sample("Query.Version", Value::of(&Query::Version))]);
+}

@@ -541,6 +541,10 @@ pub enum Query {
     #[n(161)]
     #[doc(hidden)]
     AutoDelete(#[n(0)] AutoDeleteQuery),
+    /// The cluster version, as a value. A primary of version 15 or later tells everybody.
+    #[n(185)]
+    #[doc(hidden)]
+    Version,
 }
 
 impl Query {

@@ -52,7 +52,7 @@ impl Query {
             Self::Entrance(query) => matches!(query, EntranceQuery::Holders(_)),
             Self::Standing(query) => query.own_data().map_or(*query != StandingQuery::Strikes, |own| own.is_long()),
             Self::Invites(_) | Self::Mailboxes(_) | Self::AutoDelete(_) => true,
-            Self::Security | Self::Calendar | Self::Federation(_) => false,
+            Self::Security | Self::Calendar | Self::Version | Self::Federation(_) => false,
             Self::MediaFiles(..) | Self::SitePictures => false,
             Self::Admin(query) => !matches!(query, AdminQuery::Site | AdminQuery::Account(_)),
             Self::ClusterRecords(..) | Self::Records(..) => false,

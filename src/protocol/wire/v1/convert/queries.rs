@@ -156,7 +156,9 @@ impl Query {
                 return None;
             }
             Self::Export(cursor, _) => Question::Export(cursor),
-            Self::Records(..) | Self::Personal(_) | Self::Calendar | Self::Federation(_) => return None,
+            Self::Records(..) | Self::Personal(_) | Self::Calendar | Self::Version | Self::Federation(_) => {
+                return None;
+            }
             Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => return None,
             Self::Record(..) | Self::Conversations { .. } | Self::Conversation(_) | Self::ClusterRecords(..) => {
                 return None;
