@@ -116,6 +116,22 @@ pub fn folded_handle(handle: &str) -> String {
     ascii.as_deref().unwrap_or(handle).to_lowercase()
 }
 
+/// An e-mail address with its domain in ASCII, and in Unicode.
+#[doc(hidden)]
+pub fn address_spellings(address: &str) -> [String; 2] {
+    let both = address.rsplit_once('@').and_then(|(name, domain)| {
+        let ascii = if domain.is_ascii() { domain.to_owned() } else { idna::domain_to_ascii(domain).ok()? };
+        Some([format!("{name}@{ascii}"), format!("{name}@{}", idna::domain_to_unicode(domain).0)])
+    });
+    both.unwrap_or_else(|| [address.to_owned(), address.to_owned()])
+}
+
+/// Whether two e-mail addresses are equal, apart from their case and the spelling of their domain.
+#[doc(hidden)]
+pub fn is_same_address(one: &str, other: &str) -> bool {
+    address_spellings(one)[0].eq_ignore_ascii_case(&address_spellings(other)[0])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,7 +4,7 @@
 
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
-use super::text::{attribute, escape, escape_char, is_language_tag};
+use super::text::{attribute, escape, escape_char, is_language_tag, number};
 use crate::limits::HTML_DEPTH_MAX;
 use crate::origin::http_url;
 
@@ -213,16 +213,15 @@ fn attributes(name: &str, tag: &StartTag<()>) -> Option<String> {
     let classes = attribute(tag, "class").unwrap_or_default();
     let classes: Vec<&str> = classes.split_ascii_whitespace().filter(|class| is_allowed_class(class)).collect();
     let class = if classes.is_empty() { String::new() } else { format!(r#" class="{}""#, classes.join(" ")) };
+    let numeric = |name| number(tag, name).map(|value| format!(r#" {name}="{value}""#)).unwrap_or_default();
     Some(match name {
         "a" => {
             let href = escape(http_url(&attribute(tag, "href")?)?.as_str());
             format!(r#" href="{href}"{class} target="_blank" rel="{LINK_REL}""#)
         }
         "p" | "span" => class,
-        "ol" => {
-            let start = attribute(tag, "start").and_then(|start| start.parse::<i32>().ok());
-            start.map(|start| format!(r#" start="{start}""#)).unwrap_or_default()
-        }
+        "ol" => numeric("start") + attribute(tag, "reversed").map_or("", |_| r#" reversed="""#),
+        "li" => numeric("value"),
         _ => String::new(),
     })
 }

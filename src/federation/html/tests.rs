@@ -88,7 +88,7 @@ proptest! {
             prop_assert!(normalise::TAGS.iter().any(|name| name.as_bytes() == tag.name.as_slice()));
             for (name, value) in &tag.attributes {
                 let is_link = name.as_slice() == b"href" && value.value.starts_with(b"https://");
-                prop_assert!(is_link || matches!(name.as_slice(), b"class" | b"rel" | b"target" | b"start"));
+                prop_assert!(is_link || matches!(name.as_slice(), b"class" | b"rel" | b"target" | b"start" | b"reversed" | b"value"));
             }
         }
     }
@@ -114,4 +114,11 @@ fn text_keeps_the_numbers_of_a_list_and_what_is_struck_out() {
     assert_eq!(text("<ol start=3><li><p>a</p><ul><li>b</ul><li>c</ol><ol><li>d"), "3. a\n\n- b\n\n4. c\n\n1. d");
     assert_eq!(text("<del>1</del> <s>2</s> <strike>3</strike> 4"), "~~1~~ ~~2~~ ~~3~~ 4");
     assert_eq!(text("<s>at https://a.example/</s>"), "~~at https://a.example/ ~~");
+}
+
+#[test]
+fn a_list_keeps_its_numbers() {
+    let html = sanitise(r#"<ol reversed><li>c<ul><li>x</ul><li>b<li value="9">a</ol><ol><li value='"'>y</ol>"#);
+    assert!(html.starts_with(r#"<ol reversed="">"#) && html.contains(r#"<li value="9">a"#), "{html}");
+    assert_eq!(Vec::from_iter(to_text(&html).split_whitespace()).join(" "), "3. c - x 2. b 9. a 1. y");
 }

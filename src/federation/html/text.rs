@@ -26,6 +26,36 @@ pub(super) fn attribute(tag: &StartTag<()>, name: &str) -> Option<String> {
     tag.attributes.get(name.as_bytes()).map(|value| String::from_utf8_lossy(&value.value).into_owned())
 }
 
+pub(super) fn number(tag: &StartTag<()>, name: &str) -> Option<i32> {
+    attribute(tag, name)?.trim().parse().ok()
+}
+
+/// The first number and the step of a list with so many items, if it is ordered.
+fn numbering(list: &StartTag<()>, length: i32) -> Option<(i32, i32)> {
+    let (first, step) = if attribute(list, "reversed").is_some() { (length, -1) } else { (1, 1) };
+    (list.name.as_slice() == b"ol").then(|| (number(list, "start").unwrap_or(first), step))
+}
+
+/// The number of items in each list, in the order of their starts.
+fn list_lengths(html: &str) -> Vec<i32> {
+    let (mut lengths, mut open) = (Vec::new(), Vec::new());
+    for token in Tokenizer::new(html).flatten() {
+        if let Token::StartTag(tag) = &token {
+            match (tag.name.as_slice(), open.last()) {
+                (b"ol" | b"ul", _) => {
+                    open.push(lengths.len());
+                    lengths.push(0);
+                }
+                (b"li", Some(&list)) => lengths[list] += 1,
+                (_, _) => {}
+            }
+        } else if matches!(&token, Token::EndTag(tag) if matches!(tag.name.as_slice(), b"ol" | b"ul")) {
+            open.pop();
+        }
+    }
+    lengths
+}
+
 /// Plain text as HTML paragraphs.
 pub(crate) fn from_text(text: &str) -> String {
     let text = escape(&plain(text, usize::MAX));
@@ -51,8 +81,9 @@ pub(crate) fn line(text: &str, chars_max: usize) -> String {
 pub fn to_text(html: &str) -> String {
     // `link` has the open link's target, and the text before the link.
     let (mut text, mut link, mut pre_depth) = (String::new(), None::<(String, String)>, 0_usize);
-    // The next number of each open list, and where the marker of the last item ends.
-    let (mut lists, mut marker_end) = (Vec::<Option<i64>>::new(), 0);
+    // The next number and the step of each open list, and where the marker of the last item ends.
+    let (mut lists, mut marker_end) = (Vec::<Option<(i32, i32)>>::new(), 0);
+    let mut lengths = std::iter::once_with(|| list_lengths(html)).flatten();
     for token in Tokenizer::new(html).flatten() {
         if let Token::String(string) = &token {
             let string = String::from_utf8_lossy(&string.value);
@@ -67,14 +98,14 @@ pub fn to_text(html: &str) -> String {
                 b"br" => text.push('\n'),
                 b"sup" => text.push('^'),
                 b"s" | b"del" => text += "~~",
-                b"ul" => lists.push(None),
-                b"ol" => lists.push(attribute(tag, "start").and_then(|start| start.parse().ok()).or(Some(1))),
+                b"ol" | b"ul" => lists.push(numbering(tag, lengths.next().unwrap_or_default())),
                 b"li" => {
                     end_line(&mut text, 1);
                     match lists.last_mut() {
-                        Some(Some(next)) => {
+                        Some(Some((next, step))) => {
+                            *next = number(tag, "value").unwrap_or(*next);
                             text += &format!("{next}. ");
-                            *next = next.saturating_add(1);
+                            *next = next.saturating_add(*step);
                         }
                         Some(None) | None => text += "- ",
                     }

@@ -27,6 +27,7 @@ enum Status {
     Disabled,
     Silenced,
     Suspended,
+    Sensitized,
 }
 
 #[derive(Clone, Copy, Deserialize)]
@@ -80,7 +81,7 @@ impl Filter {
 
     /// Whether it asks for a state that no account has.
     pub(super) fn is_empty(&self) -> bool {
-        self.sensitized == Some(true)
+        self.has(Status::Sensitized, self.sensitized)
             || self.has(Status::Disabled, self.disabled)
             || (self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended))
     }

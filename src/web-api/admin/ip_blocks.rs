@@ -15,7 +15,7 @@ use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value, key_of}
 use gaggle_web::entities::dates::{now, wall_time};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
-use gaggle_web::params::{Params, Verbatim, required};
+use gaggle_web::params::{Params, ParamsWithNulls, Verbatim, required};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Visitor;
@@ -137,8 +137,13 @@ async fn update(
     Admin(staff): Admin,
     visitor: Visitor,
     Path(id): Path<String>,
-    Params(params): Params<BlockParams>,
+    ParamsWithNulls(mut params, nulls): ParamsWithNulls<BlockParams>,
 ) -> ApiResult {
+    for (name, Verbatim(value)) in [("comment", &mut params.comment), ("expires_in", &mut params.expires_in)] {
+        if nulls.iter().any(|null| null == name) {
+            *value = Some(String::new());
+        }
+    }
     let (active, _) = blocks(&staff).await?;
     let known = find(&active, &id)?;
     let block = params.apply(known.value.clone(), &visitor)?;

@@ -71,8 +71,8 @@ async fn measure(
     // Finding a server's accounts is the main cost, so its measures share one query.
     let mut groups: BTreeMap<Option<String>, (Vec<&String>, Vec<Metric>)> = BTreeMap::new();
     for key in &params.keys {
-        let metric: Metric =
-            serde_json::from_value(json!(key)).map_err(|_| ApiError::unsupported(&format!("the measure {key:.40}")))?;
+        // As in Mastodon, an unknown key is skipped.
+        let Ok(metric) = serde_json::from_value::<Metric>(json!(key)) else { continue };
         let domain = key.starts_with("instance_").then(|| {
             let domain = subjects.get(key).and_then(|subject| subject.domain.as_deref());
             // Published lists have rows that are no domains. Those have no accounts, and must not end a script.

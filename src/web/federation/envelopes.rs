@@ -126,9 +126,11 @@ impl Envelope<'_> {
         Ok(uris.into_iter().flatten().collect())
     }
 
-    /// A `Delete` and its tombstone are addressed as their post was. Lemmy rejects any other.
+    /// A `Delete` and its tombstone are addressed as their post was, and for an unlisted post as a public one.
+    /// Lemmy rejects any other.
     async fn delete(&self, post: &PostId) -> ApiResult<Json> {
         let visibility = self.outgoing.visibility.unwrap_or(Visibility::Private);
+        let visibility = if visibility.is_restricted() { visibility } else { Visibility::Public };
         let [to, cc] = documents::addressing(self.site, post.author, visibility, self.addressed().await?);
         let mut tombstone = outgoing::tombstone(&post_uri(self.site.base(), post));
         (tombstone["to"], tombstone["cc"]) = (to.clone().into(), cc.clone().into());

@@ -73,7 +73,9 @@ async fn send(site: &Site, relay: &Relay) -> ApiResult<()> {
         (accounts::fetch(&mut Fetcher::within(site, Bounds::SINGLE), &url).await?.inbox, relay.url.clone())
     };
     site.check(&inbox)?;
-    let mut activity = outgoing::activity("Follow", &id, &actor, object.clone().into(), &[object], &[]);
+    // Some relays take whatever is addressed to the public for a post.
+    let to = Vec::from_iter((object != PUBLIC).then(|| object.clone()));
+    let mut activity = outgoing::activity("Follow", &id, &actor, object.into(), &to, &[]);
     if relay.state == RelayState::Removed {
         activity = outgoing::activity("Undo", &format!("{id}/undo"), &actor, activity, &[], &[]);
     }

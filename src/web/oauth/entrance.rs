@@ -1,5 +1,6 @@
 //! The gateway's defences against sign-up abuse: blocked addresses, and the setting `people.confirm_email`.
 
+use std::collections::BTreeSet;
 use std::iter::successors;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +14,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
 use crate::server::state::Gateway;
 use gaggle_base::capability;
+use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, micros};
 use gaggle_client::ClientError;
@@ -114,7 +116,9 @@ fn covering(address: &str) -> Vec<EmailBlock> {
     let domain = address.rsplit_once('@').and_then(|(_, domain)| parse_domain(domain));
     let parents = successors(domain.as_deref(), |name| Some(name.split_once('.')?.1));
     let domains = parents.map(|name| EmailBlock::Domain(name.to_owned()));
-    domains.chain([EmailBlock::Canonical(canonical_hash(address))]).collect()
+    let spellings = address_spellings(address).into_iter().chain([address.to_owned()]);
+    let hashes = BTreeSet::from_iter(spellings.map(|spelling| canonical_hash(&spelling)));
+    domains.chain(hashes.into_iter().map(EmailBlock::Canonical)).collect()
 }
 
 /// The hash that all spellings of an address share, as in Mastodon: case, dots and a `+tag` before the `@` do not count.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use lettre::message::Mailbox;
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Tls, TlsParameters};
@@ -17,7 +18,7 @@ use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
 use gaggle_base::capability;
-use gaggle_base::convert::text;
+use gaggle_base::convert::{address_spellings, text};
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
@@ -180,11 +181,14 @@ impl Sender<'_> {
     }
 
     pub(super) async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
+        // A server without SMTPUTF8 accepts an international domain only in ASCII.
+        let ascii = |address: &str| address_spellings(address)[0].parse::<lettre::Address>().map_err(Retry::of);
+        let from = Mailbox::new(self.config.from.name.clone(), ascii(self.config.from.email.as_ref())?);
         let message = Message::builder()
-            .from(self.config.from.clone())
-            .to(to.parse::<lettre::Address>().map_err(Retry::of)?.into())
+            .from(from.clone())
+            .to(ascii(to)?.into())
             .subject(subject)
-            .message_id(Some(format!("<{}@{}>", self.id, self.config.from.email.domain())))
+            .message_id(Some(format!("<{}@{}>", self.id, from.email.domain())))
             .header(ContentType::TEXT_PLAIN)
             .body(body)
             .map_err(Retry::of)?;

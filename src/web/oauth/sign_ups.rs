@@ -9,6 +9,7 @@ use crate::server::caller::Caller;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
+use gaggle_base::convert::is_same_address;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::Registration;
@@ -47,7 +48,7 @@ pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> 
         return Err(ApiError::invalid(format!("Username {name} is not available")));
     }
     let shares_address = |other: &Stored<SignUp>| {
-        other.value.email.as_ref().zip(sign_up.email.as_ref()).is_some_and(|(one, own)| one.eq_ignore_ascii_case(own))
+        other.value.email.as_ref().zip(sign_up.email.as_ref()).is_some_and(|(one, own)| is_same_address(one, own))
     };
     if entrance::requires_confirmation(gateway) && others.iter().any(shares_address) {
         return Err(entrance::address_in_use());

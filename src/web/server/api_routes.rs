@@ -103,7 +103,14 @@ impl ApiRoutes {
         self.0.iter()
     }
 
-    pub fn into_router(self) -> Routes {
+    /// In Mastodon's API, `PATCH` does whatever `PUT` does.
+    pub fn into_router(mut self) -> Routes {
+        let patched = Vec::from_iter(self.iter().filter(|route| route.method == Method::PATCH).map(|route| route.path));
+        for route in &mut self.0 {
+            if route.method == Method::PUT && route.path.starts_with("/api/v") && !patched.contains(&route.path) {
+                route.filter = route.filter.or(MethodFilter::PATCH);
+            }
+        }
         self.0.into_iter().fold(Routes::new(), |router, route| {
             let ApiRoute { path, access, filter, rules, body_limit, handler, .. } = route;
             let handler = Boxed(Arc::new(move |mut request, gateway| {

@@ -264,7 +264,9 @@ pub(crate) fn address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -
 pub(crate) fn exact_address(extensions: &Extensions, headers: &HeaderMap, web: &Web) -> IpAddr {
     let peer = extensions.get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(addr)| addr.ip());
     let named = || {
-        headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?.rsplit(',').next()?.trim().parse().ok()
+        let last = headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?.rsplit(',').next()?.trim();
+        // Some load balancers add the port, or put IPv6 in brackets.
+        last.parse().map(|addr: SocketAddr| addr.ip()).or_else(|_| last.trim_matches(['[', ']']).parse()).ok()
     };
     let addr = if web.behind_proxy { named().or(peer) } else { peer };
     addr.unwrap_or(IpAddr::from([0, 0, 0, 0])).to_canonical()

@@ -1,6 +1,7 @@
 //! What a user gets back into an account with: recovery codes, and an e-mail address.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use super::invites::credential;
 use super::totp;
@@ -10,6 +11,7 @@ use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::{dates, moderation};
+use gaggle_base::convert::{address_spellings, is_same_address};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -46,7 +48,7 @@ pub(crate) fn mailboxes(view: View<'_>, name_or_address: &str) -> Vec<Mailbox> {
         return names::resolve_name(rows, text).and_then(mailbox).into_iter().collect();
     }
     let mut found: Vec<Mailbox> = candidates(view, text).into_iter().filter_map(mailbox).collect();
-    found.retain(|mailbox| mailbox.address.eq_ignore_ascii_case(text));
+    found.retain(|mailbox| is_same_address(&mailbox.address, text));
     found.sort_by_key(|mailbox| mailbox.name.to_ascii_lowercase());
     found.truncate(MAILBOXES_MAX);
     found
@@ -59,7 +61,7 @@ pub(crate) fn holders(view: View<'_>, address: &str) -> Vec<AddressHolder> {
         moderation::check_not_deleted(rows, user).ok()?;
         let stored: EmailAddress = credential(rows, user, Collection::EmailAddress).get()?;
         let (at, _) = view.unbounded().record(user, Collection::EmailAddress, &RecordKey::Own)?;
-        stored.address.eq_ignore_ascii_case(address).then(|| AddressHolder {
+        is_same_address(&stored.address, address).then(|| AddressHolder {
             user,
             name: names::shown_or_id(rows, user),
             is_confirmed: stored.confirmation.is_none(),
@@ -75,7 +77,10 @@ pub(crate) fn holders(view: View<'_>, address: &str) -> Vec<AddressHolder> {
 /// The accounts that may have an address.
 fn candidates(view: View<'_>, address: &str) -> Vec<UserId> {
     match Derived::open(view.rows) {
-        Some(derived) => derived.ids(Index::Mailbox(address)).collect(),
+        Some(derived) => {
+            let all = address_spellings(address).into_iter().chain([address.to_owned()]);
+            Vec::from_iter(BTreeSet::from_iter(all.flat_map(|spelling| derived.ids(Index::Mailbox(&spelling)))))
+        }
         None => Ids::accounts(view.rows).descending(None).collect(),
     }
 }

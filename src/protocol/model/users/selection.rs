@@ -64,8 +64,10 @@ impl Selection {
 
     /// Whether an account's addresses meet its conditions.
     pub fn has_addresses(&self, Addresses { email, ip, .. }: &Addresses) -> bool {
-        let email = email.as_deref().unwrap_or_default().to_lowercase();
-        let fits = |text: &str| if text.starts_with('@') { email.ends_with(text) } else { email.starts_with(text) };
+        let all = gaggle_base::convert::address_spellings(&email.as_deref().unwrap_or_default().to_lowercase());
+        let fits = |text: &str| {
+            all.iter().any(|one| if text.starts_with('@') { one.ends_with(text) } else { one.starts_with(text) })
+        };
         self.email.as_deref().is_none_or(fits) && self.ip.is_none_or(|range| ip.is_some_and(|ip| range.contains(ip)))
     }
 }
