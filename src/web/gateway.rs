@@ -1,5 +1,6 @@
 //! Starts a gateway: binds its address, connects to the cluster and assembles the router.
 
+mod certificate;
 pub(crate) mod embedded;
 
 use std::convert::Infallible;
@@ -33,6 +34,7 @@ use crate::server::restart::{Connections, close_if_draining};
 use crate::server::samples::Samples;
 use crate::server::state::{Gateway, Routes};
 use crate::server::tls::CurrentCertificate;
+use crate::worker::Worker;
 use crate::{alerts, dns, federation, floating, jobs, media, oauth, reachability, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::shared::Layers;
@@ -199,16 +201,17 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
     tasks.spawn(watch_keys(first.client(), options.clone(), servers));
     tasks.spawn(samples.clone().collect(first.client(), files.events().samples_file(options.id)));
+    let mut workers = JoinSet::new();
     if let Some((files, current)) = options.certificate().zip(certificate.clone()) {
-        tasks.spawn(current.reload_on_change(files));
+        workers.spawn(certificate::worker(files, current).run(&first));
     }
     if let Some((settings, current)) = settings.acme.as_ref().zip(certificate.clone()) {
         let service = AcmeService { settings, base: options.base(), me: options.id, ip: addr.ip(), current };
         service.start(&first, readiness.routes());
     }
     let host_folder = host.map(|host| options.base().join(&options.topology.data).join(host.to_string()));
-    if let Some(folder) = host_folder.clone() {
-        tasks.spawn(media::remote::purge::run(first.client(), folder));
+    if let Some(folder) = &host_folder {
+        workers.spawn(media::remote::purge::worker(folder).run(&first));
     }
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
     let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media);
@@ -268,10 +271,10 @@ impl CurrentGateway {
 /// Runs the background work that depends on the settings, until it is dropped.
 async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let mut services = JoinSet::new();
-    services.spawn(jobs::waves::run(Arc::clone(&gateway), me));
-    services.spawn(jobs::run(Arc::clone(&gateway), me));
-    services.spawn(jobs::auto_delete::keep_time(gateway.client()));
-    services.spawn(oauth::entrance::maintain(Arc::clone(&gateway)));
+    services.spawn(jobs::waves::worker(me).run(&gateway));
+    services.spawn(jobs::worker(&gateway, me).run(&gateway));
+    services.spawn(jobs::auto_delete::Clocks::default().run(&gateway));
+    services.spawn(oauth::entrance::Defences::default().run(&gateway));
     services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
     services.spawn(alerts::run(gateway, me, certificate));
     while services.join_next().await.is_some() {}

@@ -22,8 +22,10 @@
 //! | `media` | uploads, and the cache of other servers' files |
 //! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
+//! | `worker` | runs periodic work, and reports its failures |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
+//! | `locale` | translates errors, pages and e-mails |
 //! | `links` | which hosts reach each other, for the status |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
@@ -56,6 +58,7 @@ pub mod scopes;
 pub mod server;
 pub mod token;
 pub mod ui;
+mod worker;
 
 pub use acme::{AttemptError, Issuance};
 pub use alerts::{ChannelTest, Channels};

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::readiness::leader;
 use crate::server::state::Gateway;
 use crate::server::tls::{CurrentCertificate, unix_now};
+use crate::worker::{Step, Worker};
 pub use channels::{ChannelTest, Channels};
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::key_of;
@@ -37,7 +38,9 @@ struct Monitor {
     gateway: Arc<Gateway>,
     certificate: Option<Arc<CurrentCertificate>>,
     tracker: IncidentTracker,
+    me: ProcessId,
     started: Instant,
+    next_ping: Instant,
     /// Incidents that were sent although the cluster could not store them.
     unstored: BTreeMap<String, Incident>,
 }
@@ -46,27 +49,35 @@ struct Monitor {
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let Some(host) = gateway.topology.process(me).map(|process| process.host) else { return };
     let (after, started) = (gateway.settings.alerts.after, Instant::now());
-    let (tracker, mut next_ping) = (IncidentTracker::new(host, after), started);
-    let mut monitor =
-        Monitor { gateway: Arc::clone(&gateway), certificate, tracker, started, unstored: BTreeMap::new() };
-    loop {
-        sleep((after / 5).clamp(PAUSE_MIN, PAUSE_MAX)).await;
-        if let Ok(Ok(alarms)) = timeout(PAUSE_MIN, Channels::of(&gateway).alarms()).await {
+    let (tracker, unstored) = (IncidentTracker::new(host, after), BTreeMap::new());
+    let monitor =
+        Monitor { gateway: Arc::clone(&gateway), certificate, tracker, me, started, next_ping: started, unstored };
+    sleep(monitor.retry_pause()).await;
+    monitor.run(&gateway).await;
+}
+
+impl Worker for Monitor {
+    const TASK: &str = "update the incidents";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        if let Ok(Ok(alarms)) = timeout(PAUSE_MIN, Channels::of(gateway).alarms()).await {
             LocalStatus::get().set_alarms("alert channels", alarms);
         }
-        let Some(health) = LocalStatus::get().cluster().await else { continue };
-        monitor.observe(&health).await;
-        if leader(&health) != Some(me) {
-            continue;
+        let Some(health) = LocalStatus::get().cluster().await else { return Ok(self.retry_pause()) };
+        self.observe(&health).await;
+        if leader(&health) == Some(self.me) {
+            if Instant::now() >= self.next_ping && health.gateways.iter().any(GatewayStatus::is_ready) {
+                self.next_ping = Instant::now() + gateway.settings.alerts.after.clamp(PAUSE_MAX, PING_PAUSE_MAX);
+                let shared = Arc::clone(gateway);
+                gateway.tasks.spawn(async move { Channels::of(&shared).ping().await });
+            }
+            self.report().await?;
         }
-        if Instant::now() >= next_ping && health.gateways.iter().any(GatewayStatus::is_ready) {
-            next_ping = Instant::now() + after.clamp(PAUSE_MAX, PING_PAUSE_MAX);
-            let shared = Arc::clone(&gateway);
-            gateway.tasks.spawn(async move { Channels::of(&shared).ping().await });
-        }
-        if let Err(error) = monitor.report().await {
-            tracing::debug!(%error, "cannot update the incidents");
-        }
+        Ok(self.retry_pause())
+    }
+
+    fn retry_pause(&self) -> Duration {
+        (self.gateway.settings.alerts.after / 5).clamp(PAUSE_MIN, PAUSE_MAX)
     }
 }
 

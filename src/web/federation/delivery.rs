@@ -17,6 +17,7 @@ use super::{envelopes, followers};
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
@@ -91,40 +92,55 @@ struct Sender {
     next_retries: Instant,
 }
 
-/// Delivers until it is dropped, which also ends its requests.
-pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let site = Site::required(gateway).await?;
-    let statuses = site.client.records::<ServerStatus>().await?.into_iter().map(|stored| stored.value);
-    let (deliveries, mut next_poll) = (Deliveries::new(site.now(), statuses), Instant::now());
-    let mut sender = Sender {
-        site,
-        deliveries,
-        prepared: BTreeMap::new(),
-        attempts: JoinSet::new(),
-        next_rescan: next_poll,
-        withheld: BTreeMap::new(),
-        rules_changed: next_poll,
-        retried: BTreeMap::new(),
-        next_retries: next_poll,
-    };
-    loop {
-        if Instant::now() >= next_poll {
-            Site::of(gateway).into_iter().for_each(|site| sender.update(site));
-            // A full disk stops the writes, but need not stop delivery.
-            for result in [sender.read_retries().await, sender.read().await, sender.store_progress().await] {
-                result.unwrap_or_else(|error| tracing::debug!(error = error.message(), "cannot update the outbox"));
+/// The worker. Dropping it also ends its requests.
+#[derive(Default)]
+pub(super) struct Delivery(Option<Sender>);
+
+impl Worker for Delivery {
+    const TASK: &str = "update the queue of deliveries";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let mut sender = match self.0.take() {
+            Some(sender) => sender,
+            None => Sender::load(Site::required(gateway).await?).await?,
+        };
+        Site::of(gateway).into_iter().for_each(|site| sender.update(site));
+        // A full disk stops the writes, but need not stop delivery.
+        let updated = sender.read_retries().await.and(sender.read().await).and(sender.store_progress().await);
+        let next_poll = Instant::now() + POLL_PAUSE;
+        while Instant::now() < next_poll {
+            sender.start_attempts();
+            tokio::select! {
+                Some(ended) = sender.attempts.join_next() => sender.finish(ended.map_err(ApiError::internal)?),
+                () = sleep_until(next_poll) => {}
             }
-            next_poll = Instant::now() + POLL_PAUSE;
         }
-        sender.start_attempts();
-        tokio::select! {
-            Some(ended) = sender.attempts.join_next() => sender.finish(ended.map_err(ApiError::internal)?),
-            () = sleep_until(next_poll) => {}
-        }
+        self.0 = Some(sender);
+        Ok(updated.map(|()| Duration::ZERO)?)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        if self.0.is_some() { Duration::ZERO } else { POLL_PAUSE }
     }
 }
 
 impl Sender {
+    async fn load(site: Site) -> ApiResult<Self> {
+        let statuses = site.client.records::<ServerStatus>().await?.into_iter().map(|stored| stored.value);
+        let (deliveries, now) = (Deliveries::new(site.now(), statuses), Instant::now());
+        Ok(Self {
+            site,
+            deliveries,
+            prepared: BTreeMap::new(),
+            attempts: JoinSet::new(),
+            next_rescan: now,
+            withheld: BTreeMap::new(),
+            rules_changed: now,
+            retried: BTreeMap::new(),
+            next_retries: now,
+        })
+    }
+
     async fn read(&mut self) -> ApiResult<()> {
         self.prepared.retain(|_, shared| shared.since.elapsed() < PREPARED_TTL);
         let mut after = None;

@@ -10,9 +10,10 @@ use super::posts;
 use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{PostId, reads};
 
@@ -21,22 +22,24 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// The posts that are fetched at a time.
 const AT_ONCE: usize = 8;
 
-/// Runs until it is dropped.
-pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let mut from = Wall(Site::required(gateway).await?.now().0.saturating_sub(micros(limits::MISSING_POST_PAUSE)));
-    loop {
-        tokio::time::sleep(PAUSE).await;
+/// The time up to which it has fetched what was due.
+#[derive(Default)]
+pub(super) struct Refetch(Option<Wall>);
+
+impl Worker for Refetch {
+    const TASK: &str = "fetch missing posts";
+    const NEEDS: u16 = capability::INBOX_RECOVERY;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let site = Site::required(gateway).await?;
         let now = site.now();
-        let due = match site.client.read(reads::federation::missing_posts(from..now)).await {
-            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => Vec::new(),
-            due => due?,
-        };
-        for batch in due.chunks(AT_ONCE) {
+        let from = *self.0.get_or_insert(Wall(now.0.saturating_sub(micros(limits::MISSING_POST_PAUSE))));
+        for batch in site.client.read(reads::federation::missing_posts(from..now)).await?.chunks(AT_ONCE) {
             // A post that fails now is due again later.
             join_all(Vec::from_iter(batch.iter().map(|post| fetch(&site, post)))).await;
         }
-        from = now;
+        self.0 = Some(now);
+        Ok(PAUSE)
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use url::Url;
 
 use super::accounts::{self, Remote};
@@ -19,6 +19,8 @@ use super::site::{Site, unavailable, unless_permanent};
 use super::{activities, delivery, posts};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::id::UserId;
 use gaggle_client::v2::relay::{Relay, RelayState};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_engine::jobs::Attempt;
@@ -36,15 +38,22 @@ fn follow_id(site: &Site, relay: &Relay) -> String {
     format!("{}/relays/{}", site.server_actor(), relay.follow)
 }
 
-/// Sends the `Follow` of each new subscription and the `Undo` of each ended one, until it is dropped.
-pub(super) async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let mut attempts = BTreeMap::new();
-    loop {
+/// Sends the `Follow` of each new subscription and the `Undo` of each ended one.
+#[derive(Default)]
+pub(super) struct Subscriptions {
+    /// The number of attempts and the time of the next, by the id of the `Follow` and whether it is undone.
+    attempts: BTreeMap<(UserId, bool), (u32, Instant)>,
+}
+
+impl Worker for Subscriptions {
+    const TASK: &str = "subscribe to relays";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let site = Site::required(gateway).await?;
-        attempts.retain(|(follow, _), _| site.relays.iter().any(|relay| relay.follow == *follow));
+        self.attempts.retain(|(follow, _), _| site.relays.iter().any(|relay| relay.follow == *follow));
         for relay in site.relays.iter() {
             let is_removed = relay.state == RelayState::Removed;
-            let (count, due) = attempts.entry((relay.follow, is_removed)).or_insert((0, Instant::now()));
+            let (count, due) = self.attempts.entry((relay.follow, is_removed)).or_insert((0, Instant::now()));
             if !(is_removed || relay.state == RelayState::Pending) || Instant::now() < *due {
                 continue;
             }
@@ -59,7 +68,7 @@ pub(super) async fn maintain(gateway: &Arc<Gateway>) -> ApiResult<()> {
                 replace(&site, relay, Some(Relay { error, ..relay.clone() })).await?;
             }
         }
-        sleep(PAUSE).await;
+        Ok(PAUSE)
     }
 }
 

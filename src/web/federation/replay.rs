@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::activities::Knowledge;
 use super::deferred::{self, Deferred};
@@ -16,6 +16,7 @@ use super::unknown::{self, Applied};
 use super::{accounts, inbox};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
 use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
 use gaggle_base::steady::SteadyTime;
@@ -37,30 +38,41 @@ async fn changes() -> (Vec<HostId>, Vec<u64>) {
     (health.hosts_up.clone(), health.gauge(deferred::ADDED).collect())
 }
 
-/// Runs until it is dropped.
-pub(super) async fn run(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let (mut attempts, mut retry) = (Attempts::new(), PAUSE);
-    loop {
-        let (site, (hosts, added)) = (Site::required(gateway).await?, changes().await);
+/// The worker.
+#[derive(Default)]
+pub(super) struct Replay {
+    attempts: Attempts,
+    /// The [`changes`] before the last pass.
+    seen: (Vec<HostId>, Vec<u64>),
+    /// When an addition may cause the next pass, and when that is due regardless.
+    next: Option<(Instant, Instant)>,
+    /// The last pause after a pass that left work. It doubles.
+    retry: Duration,
+}
+
+impl Worker for Replay {
+    const TASK: &str = "apply deferred activities";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let ((hosts, added), now) = (changes().await, Instant::now());
+        if hosts != self.seen.0 {
+            self.retry = PAUSE;
+        } else if self.next.is_some_and(|(soonest, due)| now < due && (added == self.seen.1 || now < soonest)) {
+            return Ok(PAUSE);
+        }
+        let site = Site::required(gateway).await?;
         // The first barrier brings the additions. The second brings what any host wrote before they arrived.
         let first = site.client.wait_at(Barrier::CURRENT).await?;
         let waiting = deferred::all(&site).await?;
         let (reached, lifetime) = (site.client.wait_at(Barrier::HERE).await?, deferred::usage(&waiting).lifetime());
         let is_settled = first == reached && hosts.iter().all(|host| reached.hosts.contains(host));
         let pass = Pass { site, reached, time: LocalStatus::get().expiry_time().await };
-        let is_done = Box::pin(pass.run(waiting, &mut attempts)).await? && is_settled;
-        retry = if is_done { PAUSE } else { PAUSE_MAX.min(retry * 2) };
+        let is_done = Box::pin(pass.run(waiting, &mut self.attempts)).await? && is_settled;
+        self.retry = if is_done { PAUSE } else { (self.retry * 2).clamp(PAUSE, PAUSE_MAX) };
         let ended = Instant::now();
-        while ended.elapsed() < if is_done { PAUSE_MAX } else { retry } {
-            sleep(PAUSE).await;
-            let now = changes().await;
-            if now.0 != hosts {
-                retry = PAUSE;
-            }
-            if now.0 != hosts || (now.1 != added && ended.elapsed() >= lifetime) {
-                break;
-            }
-        }
+        self.next = Some((ended + lifetime, ended + if is_done { PAUSE_MAX } else { self.retry }));
+        self.seen = (hosts, added);
+        Ok(PAUSE)
     }
 }
 

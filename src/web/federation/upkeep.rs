@@ -3,14 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::site::{Site, unavailable};
 use super::{delivery, missing, relays, replay, sanctions};
 use crate::error::{ApiError, ApiResult};
 use crate::readiness::leader;
-use crate::server::federation::Federation;
+use crate::server::federation::{Federation, Rules};
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::{DAY, Hlc};
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
@@ -21,82 +24,74 @@ use gaggle_federation::signature::SigningKey;
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_protocol::wire::health::DEFERRED_WAITING;
 
-/// The pause between two checks of who leads, and after an error.
+/// The pause between two checks of who leads.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The pause between two reads of the rules, for each 500 of them.
 const RELOAD_PAUSE: Duration = Duration::from_secs(2);
 /// The longest pause between two passes over the remote posts.
 const PASS_PAUSE_MAX: Duration = Duration::from_secs(3_600);
 /// The pauses after each pass over the remote accounts, counted from a change. During the first, the writes of a host that
-/// has returned arrive. After the second, every gateway knows the rules. The last covers one that died between two writes.
-const RULE_PAUSES: [Duration; 3] = [Duration::from_secs(5), Duration::from_secs(120), DAY];
+/// has returned arrive. After the second, every gateway knows the rules. Daily passes cover one that died between two writes.
+const RULE_PAUSES: [Duration; 2] = [Duration::from_secs(5), Duration::from_secs(120)];
 /// How long a gateway without the setting waits before it turns federation off. A host that was down gets it meanwhile.
 const TURN_OFF_WAIT: Duration = Duration::from_secs(20);
 /// The code of the alarm that the site's URL is not the pinned one.
 const URL_ALARM: &str = "federation_url";
 
-/// Runs until it is dropped, or on a site that does not federate until the cluster has noted that.
+/// Runs until it is dropped.
 pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
     let Some(federation) = gateway.federation.clone() else {
         LocalStatus::get().set_alarms(URL_ALARM, Vec::new());
-        return turn_off(&gateway.client(), me).await;
+        sleep(TURN_OFF_WAIT).await;
+        return TurnOff(me).run(&gateway).await;
     };
     let lead = async {
+        let mut workers = None;
         loop {
-            LocalStatus::get().remove_gauge(DEFERRED_WAITING);
-            until_leader_is(me, Leader::This).await;
-            tokio::select! {
-                () = until_leader_is(me, Leader::Another) => {}
-                () = repeat("cannot deliver to other servers", async || delivery::run(&gateway).await) => {}
-                () = repeat("cannot subscribe to relays", async || relays::maintain(&gateway).await) => {}
-                () = repeat("cannot apply deferred activities", async || replay::run(&gateway).await) => {}
-                () = repeat("cannot fetch missing posts", async || missing::run(&gateway).await) => {}
-                () = repeat("cannot apply the rules for domains", async || apply_rules(&gateway).await) => {}
-                () = repeat("cannot expire remote posts", async || expire(&gateway).await) => {}
+            if Site::of(&gateway).is_some() && is_leader(me).await {
+                workers.get_or_insert_with(|| start_leading(&gateway));
+            } else {
+                workers = None;
+                LocalStatus::get().remove_gauge(DEFERRED_WAITING);
             }
+            sleep(PAUSE).await;
         }
     };
-    tokio::join!(lead, repeat("federation is not ready", async || reload(&gateway.client(), &federation, me).await));
+    tokio::join!(lead, Reload(federation, me).run(&gateway));
 }
 
-/// Which gateway leads.
-#[derive(PartialEq)]
-enum Leader {
-    This,
-    Another,
+/// The work of the first gateway, which ends when the result is dropped.
+fn start_leading(gateway: &Arc<Gateway>) -> JoinSet<()> {
+    JoinSet::from_iter([
+        delivery::Delivery::default().run(gateway),
+        relays::Subscriptions::default().run(gateway),
+        replay::Replay::default().run(gateway),
+        missing::Refetch::default().run(gateway),
+        ApplyRules::default().run(gateway),
+        Expire.run(gateway),
+    ])
 }
 
 async fn is_leader(me: ProcessId) -> bool {
     LocalStatus::get().cluster().await.and_then(|health| leader(&health)) == Some(me)
 }
 
-async fn hosts_up() -> usize {
-    LocalStatus::get().cluster().await.map_or(0, |health| health.hosts_up.len())
-}
+/// Keeps the site's identity and rules current.
+struct Reload(Arc<Federation>, ProcessId);
 
-async fn until_leader_is(me: ProcessId, wanted: Leader) {
-    while is_leader(me).await != (wanted == Leader::This) {
-        sleep(PAUSE).await;
-    }
-}
+impl Worker for Reload {
+    const TASK: &str = "load the state of federation";
+    const NEEDS: u16 = capability::FEDERATION;
 
-/// Runs a step again and again. An error is logged when it first occurs.
-async fn repeat<F: Future<Output = ApiResult<()>>>(problem: &'static str, step: impl Fn() -> F) {
-    let mut logged = None;
-    loop {
-        let error = step().await.err().map(|error| error.message().to_owned());
-        if let Some(error) = &error {
-            if logged.as_ref() != Some(error) {
-                tracing::info!(error, "{problem}");
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let (Self(federation, me), client) = (self, gateway.client());
+        if !federation.reload(&client).await? {
+            if !is_leader(*me).await {
+                return Ok(PAUSE);
             }
-            sleep(PAUSE).await;
+            turn_on(&client, federation).await?;
+            return Ok(Duration::ZERO);
         }
-        logged = error;
-    }
-}
-
-async fn reload(client: &Client, federation: &Federation, me: ProcessId) -> ApiResult<()> {
-    if federation.reload(client).await? {
         let alarm = federation.foreign_url().map(|pinned| {
             let problem =
                 format!("federation is paused: other servers know this site as {pinned}, which is not web.url");
@@ -105,13 +100,8 @@ async fn reload(client: &Client, federation: &Federation, me: ProcessId) -> ApiR
         });
         LocalStatus::get().set_alarms(URL_ALARM, alarm.into_iter().collect());
         let rules = federation.loaded().map_or(0, |loaded| loaded.rules.len());
-        sleep(RELOAD_PAUSE * u32::try_from(1 + rules / 500).unwrap_or(1)).await;
-    } else if is_leader(me).await {
-        turn_on(client, federation).await?;
-    } else {
-        sleep(PAUSE).await;
+        Ok(RELOAD_PAUSE * u32::try_from(1 + rules / 500).unwrap_or(1))
     }
-    Ok(())
 }
 
 /// Pins the site's URL and key, once, and makes new posts federate.
@@ -129,48 +119,72 @@ async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
     Ok(client.write_all(vec![Operation::set_own(Collection::Federating, Value::On)]).await?)
 }
 
-async fn turn_off(client: &Client, me: ProcessId) {
-    loop {
-        sleep(TURN_OFF_WAIT).await;
-        let is_done = match client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await {
-            Ok(Value::On) if is_leader(me).await => {
-                client.write_all(vec![Operation::set_own(Collection::Federating, Value::Off)]).await.is_ok()
-            }
-            Ok(value) => value != Value::On,
-            // An older cluster has never federated.
-            Err(error) => matches!(error, gaggle_client::ClientError::Refused(error) if error.code.may_need_upgrade()),
-        };
-        if is_done {
-            return;
+/// Tells the cluster that the site does not federate.
+struct TurnOff(ProcessId);
+
+impl Worker for TurnOff {
+    const TASK: &str = "turn federation off";
+    const NEEDS: u16 = capability::FEDERATION;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let client = gateway.client();
+        if client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? != Value::On {
+            return Ok(Duration::MAX);
         }
+        if !is_leader(self.0).await {
+            return Ok(TURN_OFF_WAIT);
+        }
+        client.write_all(vec![Operation::set_own(Collection::Federating, Value::Off)]).await?;
+        Ok(Duration::MAX)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        TURN_OFF_WAIT
     }
 }
 
-/// Applies the rules to all remote accounts. Returns when they change, or when a host returns that may have known others.
-async fn apply_rules(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let (site, mut hosts) = (Site::required(gateway).await?, hosts_up().await);
-    for pause in RULE_PAUSES.into_iter().chain(std::iter::repeat(DAY)) {
-        sanctions::apply_to_all(&site).await?;
-        let next = Instant::now() + pause;
-        while Instant::now() < next {
-            sleep(PAUSE).await;
-            let before = std::mem::replace(&mut hosts, hosts_up().await);
-            if hosts > before || Site::of(gateway).is_none_or(|now| now.rules != site.rules) {
-                return Ok(());
-            }
-        }
-    }
-    Ok(())
+/// Applies the rules to all remote accounts. It starts over when they change, or when a host returns that may have known others.
+#[derive(Default)]
+struct ApplyRules {
+    rules: Option<Arc<Rules>>,
+    hosts_up: usize,
+    /// The passes since it has started over.
+    passes: usize,
+    due: Option<Instant>,
 }
 
-/// One pass over the remote posts, and the pause after it.
-async fn expire(gateway: &Arc<Gateway>) -> ApiResult<()> {
-    let site = Site::required(gateway).await?;
-    let max_age = site.federation.config.post_max_age;
-    let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age)));
-    while let Some(start) = from {
-        from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
+impl Worker for ApplyRules {
+    const TASK: &str = "apply the rules for domains";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let site = Site::required(gateway).await?;
+        let hosts_up = LocalStatus::get().cluster().await.map_or(0, |health| health.hosts_up.len());
+        if hosts_up > self.hosts_up || self.rules.as_ref() != Some(&site.rules) {
+            (self.passes, self.due) = (0, None);
+        }
+        (self.rules, self.hosts_up) = (Some(Arc::clone(&site.rules)), hosts_up);
+        if self.due.is_none_or(|due| due <= Instant::now()) {
+            sanctions::apply_to_all(&site).await?;
+            self.due = Some(Instant::now() + *RULE_PAUSES.get(self.passes).unwrap_or(&DAY));
+            self.passes += 1;
+        }
+        Ok(PAUSE)
     }
-    sleep((max_age / 10).clamp(PAUSE, PASS_PAUSE_MAX)).await;
-    Ok(())
+}
+
+/// Each step is one pass over the remote posts.
+struct Expire;
+
+impl Worker for Expire {
+    const TASK: &str = "expire remote posts";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let site = Site::required(gateway).await?;
+        let max_age = site.federation.config.post_max_age;
+        let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age)));
+        while let Some(start) = from {
+            from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
+        }
+        Ok((max_age / 10).clamp(PAUSE, PASS_PAUSE_MAX))
+    }
 }

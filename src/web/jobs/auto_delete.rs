@@ -1,11 +1,15 @@
 //! Deletes the old posts of accounts that have asked for it, and advances the clocks of their policies.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
 use crate::retry::Retry;
+use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::steady::advance;
 use gaggle_base::time::{Hlc, Wall};
@@ -16,6 +20,8 @@ use gaggle_engine::jobs::{RUN_MAX, Task};
 
 /// How often clocks advance. A restart or a new policy loses at most this, which the clock then catches up.
 const TICK: Duration = Duration::from_hours(1);
+/// The pause after a failure to advance them.
+const RETRY_PAUSE: Duration = Duration::from_secs(30);
 /// The pause after advancing a clock. That may cause a job, and those must not take the slots of all others.
 const TICK_PAUSE: Duration = Duration::from_millis(100);
 /// The pause after each batch of deletes, so that a long history does not flood other servers.
@@ -56,16 +62,22 @@ async fn next_batch(client: &Client, user: UserId, from: Hlc) -> Result<Expired,
     Ok(client.read(reads::auto_delete::expired(user, from, client.cluster_time())).await?)
 }
 
-/// Advances the clocks until it is dropped. A gateway skips those that another has advanced since its last reading, so no
-/// time counts twice, and any gateway takes over from a dead one.
-pub(crate) async fn keep_time(client: Client) {
-    let mut readings = Readings::new();
-    loop {
-        match tick(&client, &readings).await {
-            Ok(current) => readings = current,
-            Err(error) => tracing::debug!(%error, "cannot advance the clocks of automatic deletion"),
-        }
-        sleep(TICK).await;
+/// Advances the clocks. A gateway skips those that another has advanced since its last reading, so no time counts twice, and
+/// any gateway takes over from a dead one.
+#[derive(Default)]
+pub(crate) struct Clocks(Readings);
+
+impl Worker for Clocks {
+    const TASK: &str = "advance the clocks of automatic deletion";
+    const NEEDS: u16 = capability::ENTRANCE;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        self.0 = tick(&gateway.client(), &self.0).await?;
+        Ok(TICK)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        RETRY_PAUSE
     }
 }
 

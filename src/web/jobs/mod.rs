@@ -22,12 +22,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::{Semaphore, oneshot};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::retry::Retry;
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
 use gaggle_base::id::ProcessId;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Reach, Scheduler, Task, Turns, begin, fail};
 use push::Pusher;
@@ -49,16 +50,26 @@ struct Runner {
     pusher: Arc<Pusher>,
 }
 
-/// Runs jobs until it is dropped.
-pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
-    let (client, mut scheduler) = (gateway.client(), Scheduler::new(Turns::new(&gateway.topology, me)));
-    let runner = Runner { gateway, me, slots: Arc::new(Semaphore::new(RUNNING_MAX)), pusher: Arc::new(Pusher::new()) };
-    loop {
-        let page = client.jobs(scheduler.scanned().clone()).await;
-        let Ok(page) = page.inspect_err(|error| tracing::debug!(%error, "cannot read the jobs")) else {
-            sleep(READ_PAUSE).await;
-            continue;
-        };
+/// The worker that runs jobs.
+pub(super) fn worker(gateway: &Arc<Gateway>, me: ProcessId) -> impl Worker {
+    let (slots, pusher) = (Arc::new(Semaphore::new(RUNNING_MAX)), Arc::new(Pusher::new()));
+    let runner = Runner { gateway: Arc::clone(gateway), me, slots, pusher };
+    Jobs { runner, scheduler: Scheduler::new(Turns::new(&gateway.topology, me)), retry_pause: READ_PAUSE }
+}
+
+struct Jobs {
+    runner: Runner,
+    scheduler: Scheduler,
+    retry_pause: Duration,
+}
+
+impl Worker for Jobs {
+    const TASK: &str = "run background jobs";
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        let (Self { runner, scheduler, retry_pause }, client) = (self, gateway.client());
+        *retry_pause = READ_PAUSE;
+        let Some(page) = if_upgraded(client.jobs(scheduler.scanned().clone()).await)? else { return Ok(READ_PAUSE) };
         if page.due.iter().chain(&page.caused).any(|job| job.task.is_irreversible()) {
             let hosts = client.status().await.map(|status| status.hosts).unwrap_or_default();
             let reach = Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len());
@@ -66,18 +77,20 @@ pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
                 tracing::info!("most hosts are unreachable, so irreversible jobs wait");
             }
         }
-        let mut plan = scheduler.plan(client.cluster_time(), page, runner.slots.available_permits());
+        let plan = scheduler.plan(client.cluster_time(), page, runner.slots.available_permits());
         for job in plan.stored {
             let slot = runner.slot().await;
             runner.gateway.tasks.spawn(runner.clone().run_stored(job, slot));
         }
-        if let Some(batch) = plan.batch
-            && let Err(error) = runner.run_batch(&batch, &mut scheduler).await
-        {
-            tracing::warn!(%error, "cannot store the progress of jobs");
-            plan.pause = WRITE_PAUSE;
+        if let Some(batch) = plan.batch {
+            *retry_pause = WRITE_PAUSE;
+            runner.run_batch(&batch, scheduler).await?;
         }
-        sleep(plan.pause).await;
+        Ok(plan.pause)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        self.retry_pause
     }
 }
 

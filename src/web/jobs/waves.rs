@@ -4,10 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::sleep;
-
 use crate::readiness::leader;
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, LocalStatus};
@@ -25,22 +25,31 @@ struct Watch {
     unstored: VecDeque<Vec<Operation>>,
 }
 
-/// Runs until it is dropped.
-pub(crate) async fn run(gateway: Arc<Gateway>, me: ProcessId) {
-    let mut watch = Watch::default();
-    loop {
-        let pause = match LocalStatus::get().cluster().await.and_then(|health| leader(&health)) {
-            Some(first) if first == me => watch.step(&gateway).await.unwrap_or_else(|error| {
-                tracing::debug!(%error, "cannot look for spam waves");
-                PAUSE_FAILED
-            }),
-            Some(_) => {
-                watch = Watch::default();
-                PAUSE_IDLE
-            }
-            None => PAUSE_IDLE,
-        };
-        sleep(pause).await;
+/// The worker of a gateway.
+pub(crate) fn worker(me: ProcessId) -> impl Worker {
+    Detection { me, watch: Watch::default() }
+}
+
+struct Detection {
+    me: ProcessId,
+    watch: Watch,
+}
+
+impl Worker for Detection {
+    const TASK: &str = "look for spam waves";
+    const NEEDS: u16 = capability::WAVES;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        match LocalStatus::get().cluster().await.and_then(|health| leader(&health)) {
+            Some(first) if first == self.me => return Ok(self.watch.step(gateway).await?),
+            Some(_) => self.watch = Watch::default(),
+            None => {}
+        }
+        Ok(PAUSE_IDLE)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        PAUSE_FAILED
     }
 }
 

@@ -8,11 +8,11 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use data_encoding::HEXLOWER;
 use ring::digest;
-use tokio::time::sleep;
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
 use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
 use gaggle_base::capability;
 use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
@@ -32,21 +32,30 @@ pub fn requires_confirmation(gateway: &Gateway) -> bool {
     gateway.settings.confirms_email && gateway.settings.email.is_some()
 }
 
-/// Tells the cluster the setting once, and keeps the blocks of IP addresses current until it is dropped.
-pub(crate) async fn maintain(gateway: Arc<Gateway>) {
-    if gateway.settings.confirms_email && !requires_confirmation(&gateway) {
-        tracing::warn!("people.confirm_email has no effect until email.from and email.smtp are set");
-    }
-    let (client, mut is_published) = (gateway.client(), false);
-    while !client.supports(capability::ENTRANCE).await.unwrap_or(false) {
-        sleep(RELOAD_PAUSE).await;
-    }
-    loop {
-        if let Err(error) = gateway.ip_blocks.reload(&client).await {
-            tracing::debug!(%error, "cannot read the blocks of IP addresses");
+/// Tells the cluster the setting once, and keeps the blocks of IP addresses current.
+#[derive(Default)]
+pub(crate) struct Defences {
+    is_published: bool,
+}
+
+impl Worker for Defences {
+    const TASK: &str = "update its rules for sign-ups";
+    const NEEDS: u16 = capability::ENTRANCE;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        gateway.ip_blocks.reload(&gateway.client()).await?;
+        if !self.is_published {
+            publish_setting(gateway).await?;
+            self.is_published = true;
+            if gateway.settings.confirms_email && !requires_confirmation(gateway) {
+                tracing::warn!("people.confirm_email has no effect until email.from and email.smtp are set");
+            }
         }
-        is_published = is_published || publish_setting(&gateway).await.is_ok();
-        sleep(RELOAD_PAUSE).await;
+        Ok(RELOAD_PAUSE)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        RELOAD_PAUSE
     }
 }
 

@@ -89,7 +89,7 @@ impl Samples {
                 }
             }
             if let Err(error) = tokio::fs::write(&file, serde_json::json!(self.get()).to_string()).await {
-                tracing::debug!(%error, "cannot save the samples");
+                tracing::warn!(%error, "cannot save the samples");
             }
         }
     }

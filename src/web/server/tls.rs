@@ -1,7 +1,6 @@
 //! The TLS certificate that the gateway presents.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use axum_server::tls_rustls::RustlsConfig;
 use rustls::ServerConfig;
@@ -11,10 +10,7 @@ use rustls::sign::CertifiedKey;
 
 use gaggle_base::topology::Web;
 use gaggle_client::Alarm;
-use gaggle_node::certificate::{Certificate, KeyedChain};
-
-/// The pause between checks for a changed file.
-const RENEW_PAUSE: Duration = Duration::from_secs(2);
+use gaggle_node::certificate::KeyedChain;
 
 /// The time in seconds since 1970.
 pub(crate) fn unix_now() -> u64 {
@@ -69,25 +65,6 @@ impl CurrentCertificate {
             None => ("no_certificate", "it has no certificate yet".to_owned()),
         };
         Some(Alarm::new(code, problem, &state.next_step))
-    }
-
-    /// Reloads the certificate whenever its file changes.
-    pub(crate) async fn reload_on_change(self: Arc<Self>, files: Certificate) {
-        let mut last = files.modified();
-        loop {
-            tokio::time::sleep(RENEW_PAUSE).await;
-            let now = files.modified();
-            if now != last {
-                match files.load() {
-                    Ok(new) => {
-                        self.set(new);
-                        last = now;
-                    }
-                    // The matching key may not have been written yet.
-                    Err(error) => tracing::warn!(%error, "cannot load the new certificate; keeping the old one"),
-                }
-            }
-        }
     }
 
     /// A TLS configuration that always presents the current chain.

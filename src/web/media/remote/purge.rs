@@ -3,15 +3,18 @@
 //! Every gateway compares its host's cache with the current state instead of reacting to events, so a host that was down
 //! catches up when it starts.
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::cache::Cache;
 use crate::error::ApiResult;
 use crate::media::response::blocking;
+use crate::server::state::Gateway;
+use crate::worker::{Step, Worker};
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::{build, limits};
 use gaggle_client::v2::federation_model::Object;
@@ -28,18 +31,31 @@ const SWEEP_PAUSE: Duration = Duration::from_hours(1);
 /// The pause after the first pass, which may have asked a host that was still catching up.
 const FIRST_SWEEP_PAUSE: Duration = Duration::from_secs(120);
 
-/// Runs until it is dropped. It sends no query while the host has no cache.
-pub(crate) async fn run(operator: Client, host_folder: PathBuf) {
-    let (cache, mut next_sweep) = (Arc::new(Cache::new(&host_folder)), None);
-    loop {
-        if let Err(error) = step(&operator, &cache, &mut next_sweep).await {
-            tracing::debug!(error = error.message(), "cannot purge the cache of remote media");
-        }
-        sleep(POLL_PAUSE).await;
+/// The worker. It sends no query while the host has no cache.
+pub(crate) fn worker(host_folder: &Path) -> impl Worker {
+    Purge { cache: Arc::new(Cache::new(host_folder)), next_sweep: None }
+}
+
+struct Purge {
+    cache: Arc<Cache>,
+    next_sweep: Option<Instant>,
+}
+
+impl Worker for Purge {
+    const TASK: &str = "purge the cache of remote media";
+    const NEEDS: u16 = capability::STANDING;
+
+    async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
+        purge(&gateway.client(), &self.cache, &mut self.next_sweep).await?;
+        Ok(POLL_PAUSE)
+    }
+
+    fn retry_pause(&self) -> Duration {
+        POLL_PAUSE
     }
 }
 
-async fn step(operator: &Client, cache: &Arc<Cache>, next_sweep: &mut Option<Instant>) -> ApiResult<()> {
+async fn purge(operator: &Client, cache: &Arc<Cache>, next_sweep: &mut Option<Instant>) -> ApiResult<()> {
     if !with(cache, |cache| Ok(cache.exists())).await? {
         return Ok(());
     }

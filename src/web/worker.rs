@@ -1,0 +1,92 @@
+//! Runs the gateway's periodic work. A [`Worker`] makes one step, and this module does the waiting and reports the failures.
+//!
+//! Suppose that the cache of remote media becomes read-only, so that every purge fails. The first failure is logged, and after
+//! a minute of them `gaggle status` shows an alarm. It ends with the next success, or with the worker.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tokio::time::{Instant, sleep};
+
+use crate::retry::Retry;
+use crate::server::state::Gateway;
+use gaggle_client::{Alarm, LocalStatus};
+
+/// The usual pause after a failure, and between two checks of the cluster version.
+const PAUSE: Duration = Duration::from_millis(500);
+/// How long all steps must fail before that is an alarm. Failovers and restarts take less.
+const ALARM_AFTER: Duration = Duration::from_secs(60);
+
+/// The pause before the next step, or why this one has failed.
+pub(crate) type Step = Result<Duration, Retry>;
+
+/// Work that a gateway repeats.
+pub(crate) trait Worker: Send + Sized + 'static {
+    /// What it does, in words that follow "cannot".
+    const TASK: &str;
+    /// The capability that it waits for.
+    const NEEDS: u16 = 0;
+
+    fn step(&mut self, gateway: &Arc<Gateway>) -> impl Future<Output = Step> + Send;
+
+    /// The pause after a failure.
+    fn retry_pause(&self) -> Duration {
+        PAUSE
+    }
+
+    /// Makes steps until it is dropped.
+    fn run(mut self, gateway: &Arc<Gateway>) -> BoxFuture<'static, ()> {
+        let (client, gateway) = (gateway.client(), Arc::clone(gateway));
+        Box::pin(async move {
+            while !client.supports(Self::NEEDS).await.unwrap_or(false) {
+                sleep(PAUSE).await;
+            }
+            let mut failures = None;
+            loop {
+                let step = self.step(&gateway).await;
+                match &step {
+                    // A gateway without a primary has an alarm of its own.
+                    Err(Retry { error, .. }) if client.served_by().is_some() => {
+                        failures.get_or_insert_with(|| Failures::begin(Self::TASK, error)).add(error);
+                    }
+                    Err(_) | Ok(_) => failures = None,
+                }
+                match step.unwrap_or_else(|_| self.retry_pause()) {
+                    Duration::ZERO => tokio::task::yield_now().await,
+                    pause => sleep(pause).await,
+                }
+            }
+        })
+    }
+}
+
+/// An unbroken series of failures. Dropping it ends its alarm.
+struct Failures {
+    task: &'static str,
+    since: Instant,
+    /// The status that has its alarm.
+    reported: Option<&'static LocalStatus>,
+}
+
+impl Failures {
+    fn begin(task: &'static str, error: &str) -> Self {
+        tracing::info!(error, "cannot {task}");
+        Self { task, since: Instant::now(), reported: None }
+    }
+
+    fn add(&mut self, error: &str) {
+        if self.reported.is_none() && self.since.elapsed() >= ALARM_AFTER {
+            let problem = format!("the gateway keeps failing to {}", self.task);
+            tracing::warn!(error, "{problem}");
+            let alarm = Alarm::new("worker_failing", problem, "see the error in its log");
+            self.reported.insert(LocalStatus::get()).set_alarms(self.task, vec![alarm]);
+        }
+    }
+}
+
+impl Drop for Failures {
+    fn drop(&mut self) {
+        self.reported.inspect(|status| status.set_alarms(self.task, Vec::new()));
+    }
+}
