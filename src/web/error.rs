@@ -179,6 +179,18 @@ impl ApiError {
         self.is_unauthorized() || self.status == StatusCode::FORBIDDEN
     }
 
+    /// Its JSON, with this message.
+    pub(crate) fn body(&self, message: &str) -> String {
+        let mut body = match self.code {
+            Some(code) => json!({"error": code, "error_description": message}),
+            None => json!({"error": message}),
+        };
+        if let Some(reason) = self.reason {
+            body["reason"] = reason.into();
+        }
+        body.to_string()
+    }
+
     /// The message for the user.
     pub fn message(&self) -> &str {
         &self.message
@@ -217,15 +229,10 @@ impl From<ClientError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let mut body = match self.code {
-            Some(code) => json!({"error": code, "error_description": self.message}),
-            None => json!({"error": self.message}),
-        };
-        if let Some(reason) = self.reason {
-            body["reason"] = reason.into();
-        }
-        let mut response = (self.status, [(header::CONTENT_TYPE, "application/json; charset=utf-8")], body.to_string())
-            .into_response();
+        let body = self.body(&self.message);
+        let mut response =
+            (self.status, [(header::CONTENT_TYPE, "application/json; charset=utf-8")], body).into_response();
+        response.extensions_mut().insert(self.clone());
         if let Some(seconds) = self.retry_after {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(seconds));
         }

@@ -45,6 +45,7 @@ mod gateway;
 pub mod ids;
 pub mod jobs;
 pub mod links;
+pub mod locale;
 pub mod media;
 pub mod oauth;
 mod outbound;

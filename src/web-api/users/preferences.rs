@@ -4,22 +4,24 @@ use axum::http::{HeaderMap, header};
 use serde::Deserialize;
 use serde_json::json;
 
+use gaggle_base::capability;
 use gaggle_base::id::Language;
 use gaggle_client::v2::personal::{MediaDisplay, ReadingPreferences};
 use gaggle_client::v2::{Collection, RecordKey, Value};
 use gaggle_web::entities::account::{Preferences, default_visibility};
-use gaggle_web::error::ApiResult;
+use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::locale::Locale;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
 
 pub(crate) fn routes() -> ApiRoutes {
-    ApiRoutes::new().get("/api/v1/preferences", Scope("read:accounts"), read).patch(
-        "/api/gaggle/preferences",
-        Scope("write:accounts"),
-        update,
-    )
+    ApiRoutes::new()
+        .get("/api/gaggle/languages", Scope("read:accounts"), languages)
+        .patch("/api/gaggle/languages", Scope("write:accounts"), set_languages)
+        .get("/api/v1/preferences", Scope("read:accounts"), read)
+        .patch("/api/gaggle/preferences", Scope("write:accounts"), update)
 }
 
 async fn read(User(caller): User, headers: HeaderMap) -> ApiResult {
@@ -63,6 +65,49 @@ fn respond(caller: &Caller, headers: &HeaderMap, reading: ReadingPreferences) ->
         "reading:expand:spoilers": reading.expands_warnings,
         "reading:autoplay:gifs": false,
     }))
+}
+
+/// The language of the user's e-mails, and those that the public timelines show.
+async fn languages(User(caller): User) -> ApiResult {
+    let (operator, user) = (caller.gateway.client(), caller.me()?.user);
+    let chosen = match operator.supports(capability::LANGUAGES).await? {
+        true => operator.account_record(user, Collection::ReadingLanguages, RecordKey::Own).await?.into_text(),
+        false => None,
+    };
+    let chosen = Vec::from_iter(chosen.iter().flat_map(|codes| codes.as_str().split_whitespace()));
+    json(&json!({"locale": Locale::of_account(&operator, user).await?.code(), "chosen_languages": chosen}))
+}
+
+#[derive(Deserialize)]
+struct LanguageParams {
+    locale: Option<String>,
+    /// One empty code stands for all languages.
+    #[serde(default)]
+    chosen_languages: Vec<String>,
+}
+
+async fn set_languages(User(caller): User, Params(params): Params<LanguageParams>) -> ApiResult {
+    const CHOSEN_MAX: usize = 100;
+    let known = |code: String| Locale::preferred_in(&code).ok_or_else(|| ApiError::unsupported("this locale"));
+    let locale = params.locale.map(known).transpose()?;
+    if params.chosen_languages.len() > CHOSEN_MAX {
+        return Err(ApiError::invalid(format!("Choose at most {CHOSEN_MAX} languages")));
+    }
+    if !params.chosen_languages.is_empty() {
+        let codes = Vec::from_iter(params.chosen_languages.into_iter().filter(|code| !code.is_empty()));
+        codes.iter().try_for_each(|code| code.parse::<Language>().map(drop)).map_err(ApiError::invalid)?;
+        let value = if codes.is_empty() {
+            Value::Off
+        } else {
+            Value::Text(codes.join(" ").parse().map_err(ApiError::invalid)?)
+        };
+        caller.client.require(capability::LANGUAGES).await?;
+        caller.client.put(Collection::ReadingLanguages, RecordKey::Own, value).await?;
+    }
+    if let Some(locale) = locale {
+        locale.store(&caller.client).await?;
+    }
+    languages(User(caller)).await
 }
 
 /// The first language in `Accept-Language`, without its region. The default is English.

@@ -9,6 +9,7 @@ use url::Url;
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::locale::Locale;
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, new_code};
 use crate::oauth::error::{Values, check_unambiguous, oauth_error};
@@ -118,7 +119,7 @@ impl<'a> Request<'a> {
     }
 
     /// The authorization page.
-    fn page(&self, scopes: Scopes, me: Option<&str>, error: Option<&ApiError>) -> Response {
+    fn page(&self, locale: Locale, scopes: Scopes, me: Option<&str>, error: Option<&ApiError>) -> Response {
         let params = self.params;
         let request = [
             ("response_type", &params.response_type),
@@ -131,6 +132,7 @@ impl<'a> Request<'a> {
         ];
         let destination = self.destination();
         let page = Authorization {
+            locale,
             app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
             destination: destination.as_deref(),
             permissions: &scopes.description(),
@@ -150,7 +152,9 @@ async fn show(visitor: Visitor, Params((params, values)): Params<(AuthorizeParam
         // A user is looking at this response, and can fix the problem.
         Err(error) if error.is_unauthorized() => {
             let advice = "Remove this server from the app and add it again. The app will then register again.";
-            return Ok((StatusCode::UNAUTHORIZED, pages::message("Unknown app", advice)).into_response());
+            return Ok(
+                (StatusCode::UNAUTHORIZED, pages::message(visitor.locale(), "Unknown app", advice)).into_response()
+            );
         }
         request => request?,
     };
@@ -160,7 +164,7 @@ async fn show(visitor: Visitor, Params((params, values)): Params<(AuthorizeParam
     };
     let me = if params.force_login == Some(true) { None } else { session_user(&visitor).await };
     let me = me.and_then(|caller| Some(handle(&caller.me().ok()?.name)));
-    Ok(request.page(scopes, me.as_deref(), None))
+    Ok(request.page(visitor.locale(), scopes, me.as_deref(), None))
 }
 
 /// `POST /oauth/authorize`: the user allows or cancels the request.
@@ -187,7 +191,7 @@ async fn grant(
         Some(caller) => caller,
         None => match log_in_for_app(&visitor, &credentials, Token::of_browser()?).await {
             Ok(caller) => caller,
-            Err(error) => return Ok(request.page(scopes, None, Some(&error))),
+            Err(error) => return Ok(request.page(visitor.locale(), scopes, None, Some(&error))),
         },
     };
     let code = new_code(caller.me()?.user, scopes)?;
@@ -206,7 +210,7 @@ async fn grant(
         caller.gateway.forget(&caller.me()?.name);
     }
     Ok(match request.redirect_uri.as_str() {
-        OUT_OF_BAND => pages::code(&code),
+        OUT_OF_BAND => pages::code(visitor.locale(), &code),
         _ => request.redirect(&[("code", &code)]),
     })
 }

@@ -1,6 +1,7 @@
 //! E-mail that informs a user, and has no secret link. A log entry causes each, so none is lost if a gateway dies.
 
 use crate::entities::account::handle;
+use crate::locale::Locale;
 use crate::oauth::mail::Sender;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
@@ -19,13 +20,17 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
         Letter::Decision => {
             let sign_up = client.read(reads::entrance::decided_sign_up(user, cause)).await?;
             let Some((to, name)) = sign_up.and_then(|found| Some((found.email?, found.name))) else { return Ok(()) };
-            let (verb, next) = match client.read(reads::entrance::decision(user)).await? {
-                Some(Decision::Approved) => ("approved", "You can log in now."),
-                Some(Decision::Rejected) => ("declined", "No account was created."),
+            let (subject, body) = match client.read(reads::entrance::decision(user)).await? {
+                Some(Decision::Approved) => {
+                    ("Your sign-up was approved", format!("Your sign-up as @{name} was approved. You can log in now."))
+                }
+                Some(Decision::Rejected) => (
+                    "Your sign-up was declined",
+                    format!("Your sign-up as @{name} was declined. No account was created."),
+                ),
                 Some(Decision::Pending) | None => return Ok(()),
             };
-            let body = format!("Your sign-up as @{name} was {verb}. {next}");
-            send(gateway, id, &to, &format!("Your sign-up was {verb}"), &body).await
+            send(gateway, id, (user, &to), subject, &body).await
         }
         Letter::AddressChanged => {
             let Some(old) = client.read(reads::entrance::replaced_address(user, cause)).await? else { return Ok(()) };
@@ -38,7 +43,7 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
                  If you did not change it, ask an administrator for a reset link.",
                 handle(&account.name)
             );
-            send(gateway, id, &old.address, "Your e-mail address was changed", &body).await
+            send(gateway, id, (user, &old.address), "Your e-mail address was changed", &body).await
         }
     }
 }
@@ -48,15 +53,23 @@ pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str
     let client = gateway.client();
     let addresses = client.read(reads::entrance::addresses(vec![user], client.cluster_time())).await?.pop();
     match addresses.filter(|found| found.is_confirmed).and_then(|found| found.email) {
-        Some(to) => send(gateway, id, &to, subject, &body).await,
+        Some(to) => send(gateway, id, (user, &to), subject, &body).await,
         None => Ok(()),
     }
 }
 
-async fn send(gateway: &Gateway, id: UserId, to: &str, subject: &str, body: &str) -> Result<(), Retry> {
+async fn send(
+    gateway: &Gateway,
+    id: UserId,
+    (user, to): (UserId, &str),
+    subject: &str,
+    body: &str,
+) -> Result<(), Retry> {
     let Some(config) = &gateway.settings.email else { return Ok(()) };
     let (info, base) = (gateway.info().await, gateway.preferred_base());
     let site = info.name().unwrap_or(&gateway.topology.cluster);
+    let locale = Locale::of_account(&gateway.client(), user).await?;
+    let (subject, body) = (locale.translate(subject), locale.letter(body));
     let sender = Sender { config, outbound: &gateway.outbound, id, base };
     sender.send(to, &format!("{site}: {subject}"), format!("{}\n\n{site}\n{base}\n", body.trim_end())).await.map(drop)
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use crate::error::{ApiError, ApiResult};
+use crate::locale::Locale;
 use crate::oauth::error::oauth_error;
 use crate::oauth::mail::{self, read_address};
 use crate::oauth::{applicants, entrance, sign_ups};
@@ -23,7 +24,7 @@ use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::entrance::IpSeverity;
-use gaggle_client::v2::{Operation, reads};
+use gaggle_client::v2::{Client, Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::users::browser;
@@ -47,6 +48,8 @@ pub struct Credentials {
     /// The applicant's message to the staff who approve sign-ups.
     reason: Option<String>,
     email: Option<String>,
+    /// The language of the new account. The default is that of the request.
+    locale: Option<String>,
 }
 
 /// The user who is logged in with this browser, if any.
@@ -222,6 +225,7 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
     }
     if let Some((application, set_password)) = application.zip(set_password.clone()) {
         client.write(set_password).await?;
+        store_locale(visitor, credentials, &client).await;
         gateway.client().put_record(user, &application).await?;
         entrance::note_sign_up(visitor, user, applicant).await;
         return Ok(SignedUp::AwaitsApproval);
@@ -229,6 +233,7 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
     let is_first = staff::is_new_site(gateway).await;
     client.sign_up(set_password, Operation::register_with(name, invite)).await?;
     entrance::note_sign_up(visitor, user, None).await;
+    store_locale(visitor, credentials, &client).await;
     if is_first {
         staff::offer_admin(gateway, user).await;
     }
@@ -238,6 +243,16 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         tracing::warn!(error = error.message(), "cannot store the e-mail address of a new account");
     }
     Ok(SignedUp::Registered)
+}
+
+/// Stores the language of a new account before its first e-mail. A failure does not stop the sign-up.
+async fn store_locale(visitor: &Visitor, credentials: &Credentials, client: &Client) {
+    let locale = credentials.locale.as_deref().and_then(Locale::preferred_in).unwrap_or(visitor.locale());
+    if locale != Locale::default()
+        && let Err(error) = locale.store(client).await
+    {
+        tracing::info!(%error, "cannot store the language of a new account");
+    }
 }
 
 /// Whether staff have issued this invite, and it has not expired. The primary checks the rest.

@@ -12,6 +12,7 @@ use url::{Host, Url};
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::locale::Locale;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
@@ -63,12 +64,15 @@ pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiRes
     Ok(operator.enqueue(task).await?)
 }
 
-/// Stores an invite on behalf of the user who queued it. Returns `false` if that user may no longer invite.
-async fn store_invite(operator: &Client, task: &Task, ops: Vec<Operation>) -> Result<bool, ClientError> {
+/// The user who has queued an invite. A job of an earlier release has none.
+async fn inviter(operator: &Client, task: &Task) -> Result<Option<UserId>, ClientError> {
     let key = RecordKey::Id(key_of(task.request_id().as_str()));
     let queued = operator.account_record(operator_id(), Collection::AuditLog, key).await?.get::<Event>();
-    // A job of an earlier release has no such entry.
-    let by = queued.and_then(|event| event.by);
+    Ok(queued.and_then(|event| event.by))
+}
+
+/// Stores an invite on behalf of that user. Returns `false` if the user may no longer invite.
+async fn store_invite(operator: &Client, by: Option<UserId>, ops: Vec<Operation>) -> Result<bool, ClientError> {
     let client = by.map_or_else(|| operator.clone(), |user| operator.as_account(user));
     match client.moderate(vec![Event { by, ..Event::new("send_invite") }], ops).await {
         Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::NotAuthor | ErrorCode::Suspended) => {
@@ -100,24 +104,36 @@ fn new_code() -> Result<String, Retry> {
     typed_code().map_err(|error| Retry::of(error.message()))
 }
 
+fn invitation(site: &str, days: u64, link: &str) -> String {
+    match days {
+        1 => format!("You are invited to {site}. Create your account within a day:\n\n{link}\n"),
+        _ => format!("You are invited to {site}. Create your account within {days} days:\n\n{link}\n"),
+    }
+}
+
 /// Runs the job of an e-mail.
 pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let (client, info) = (gateway.client(), gateway.info().await);
     let site = info.name().unwrap_or(&gateway.topology.cluster);
     let sender = Sender { config, outbound: &gateway.outbound, id: task.key(), base };
+    // An invite is in the language of its sender.
+    let account = match mail {
+        Mail::Invite(..) => inviter(&client, task).await?,
+        Mail::Reset(user, _) | Mail::Confirmation(user, ..) => Some(*user),
+    };
+    let locale = Locale::of_account(&client, account.unwrap_or_default()).await?;
     match mail {
         Mail::Invite(to, days, _) => {
             let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
             let terms = Operation::invite_terms(&code, &InviteTerms { max_uses: 1, note: to.clone() });
-            if !store_invite(&client, task, vec![terms, Operation::invite(&code, until).map_err(Retry::of)?]).await? {
+            if !store_invite(&client, account, vec![terms, Operation::invite(&code, until).map_err(Retry::of)?]).await?
+            {
                 return Ok(());
             }
-            let span = if *days == 1 { "a day".to_owned() } else { format!("{days} days") };
-            let body = format!(
-                "You are invited to {site}. Create your account within {span}:\n\n{base}/signup?invite={code}\n"
-            );
-            let sent = sender.send(to, &format!("You are invited to {site}"), body).await;
+            let body = invitation(site, *days, &format!("{base}/signup?invite={code}"));
+            let sent =
+                sender.send(to, &locale.translate(&format!("You are invited to {site}")), locale.letter(&body)).await;
             if !matches!(sent, Ok(Outcome::Sent)) {
                 client.write(Operation::end_invite(None, &code)).await?;
             }
@@ -138,7 +154,14 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
                 "Choose a new password for @{name} within an hour:\n\n{base}/reset?username={name}&code={code}\n\n\
                  If you did not ask for this, ignore it. Your password stays as it is.\n"
             );
-            sender.send(&mailbox.address, &format!("Reset your password at {site}"), body).await.map(drop)
+            sender
+                .send(
+                    &mailbox.address,
+                    &locale.translate(&format!("Reset your password at {site}")),
+                    locale.letter(&body),
+                )
+                .await
+                .map(drop)
         }
         Mail::Confirmation(user, name, _) => {
             let stored = client.account_record(*user, Collection::EmailAddress, RecordKey::Own).await?;
@@ -150,7 +173,10 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
                  If this is not your account, ignore this message.\n",
                 handle(name)
             );
-            sender.send(&address, &format!("Confirm your address at {site}"), body).await.map(drop)
+            sender
+                .send(&address, &locale.translate(&format!("Confirm your address at {site}")), locale.letter(&body))
+                .await
+                .map(drop)
         }
     }
 }

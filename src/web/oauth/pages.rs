@@ -4,8 +4,11 @@ use axum::http::header;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
+use crate::locale::Locale;
+
 /// What the authorization page shows.
 pub(super) struct Authorization<'a> {
+    pub(super) locale: Locale,
     /// The name that the app chose, which proves nothing.
     pub(super) app: &'a str,
     /// Where the code will be sent, unless the user copies it.
@@ -26,47 +29,60 @@ pub(super) struct Authorization<'a> {
 impl IntoResponse for Authorization<'_> {
     fn into_response(self) -> Response {
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(&self.request).finish();
+        let locale = self.locale;
+        let permissions = Vec::from_iter(self.permissions.split(", and ").map(|part| locale.translate(part)));
+        let values = [
+            ("app", html! { (self.app) }),
+            ("destination", html! { b { (self.destination.unwrap_or_default()) } }),
+            ("permissions", html! { (permissions.join(locale.text(", and "))) }),
+        ];
+        let request = match self.destination {
+            Some(_) => "The app “{app}” at {destination} wants to {permissions}.",
+            None => "The app “{app}” wants to {permissions}.",
+        };
         let body = html! {
-            p {
-                "The app “" (self.app) "”"
-                @if let Some(destination) = self.destination { " at " b { (destination) } }
-                " wants to " (self.permissions) "."
-            }
-            @if let Some(error) = self.error { p role="alert" { (error) } }
+            p { (locale.markup(request, &values)) }
+            @if let Some(error) = self.error { p role="alert" { (locale.translate(error)) } }
             form method="post" action="/oauth/authorize" {
                 @for (name, value) in &self.request { input type="hidden" name=(name) value=(value); }
                 @if let Some(me) = self.me {
                     p {
-                        "Logged in as " b { (me) } ". "
-                        a href={ "/oauth/authorize?" (query) "&force_login=true" } { "Use another account" }
+                        (locale.markup("Logged in as {name}.", &[("name", html! { b { (me) } })])) " "
+                        a href={ "/oauth/authorize?" (query) "&force_login=true" } { (locale.text("Use another account")) }
                     }
                 } @else {
                     (credentials(&self))
                 }
-                button { "Allow" }
-                button name="refused" value="true" formnovalidate { "Cancel" }
+                button { (locale.text("Allow")) }
+                button name="refused" value="true" formnovalidate { (locale.text("Cancel")) }
             }
         };
-        page(&format!("Authorize “{}”?", self.app), &body)
+        page(locale, &format!("Authorize “{}”?", self.app), &body)
     }
 }
 
 fn credentials(page: &Authorization<'_>) -> Markup {
-    let username = page.username.unwrap_or_default();
+    let (locale, username) = (page.locale, page.username.unwrap_or_default());
     html! {
         label {
-            "Username or e-mail address "
+            (locale.text("Username or e-mail address")) " "
             input name="username" value=(username) autocomplete="username" autocapitalize="none" spellcheck="false"
                 required autofocus;
         }
-        label { "Password " input name="password" type="password" autocomplete="current-password"; }
+        label { (locale.text("Password")) " " input name="password" type="password" autocomplete="current-password"; }
         @if page.needs_second_factor {
-            label { "Two-factor code " input name="otp_attempt" autocomplete="one-time-code" autocapitalize="none" required; }
+            label {
+                (locale.text("Two-factor code")) " "
+                input name="otp_attempt" autocomplete="one-time-code" autocapitalize="none" required;
+            }
         }
-        p { a href="/forgot" { "Forgot password?" } }
+        p { a href="/forgot" { (locale.text("Forgot password?")) } }
         details {
-            summary { "Log in with a code" }
-            label { "Code from " code { "gaggle device add" } " " input name="code" autocomplete="one-time-code"; }
+            summary { (locale.text("Log in with a code")) }
+            label {
+                (locale.markup("Code from {command}", &[("command", html! { code { "gaggle device add" } })])) " "
+                input name="code" autocomplete="one-time-code";
+            }
         }
     }
 }
@@ -77,39 +93,41 @@ pub(super) fn invalid_request(reason: &str, destination: &str, link: &str) -> Re
         p role="alert" { (reason) "." }
         p { "If you came from that app, you can " a href=(link) { "return to " b { (destination) } } "." }
     };
-    page("An app sent an invalid request", &body)
+    page(Locale::default(), "An app sent an invalid request", &body)
 }
 
 /// Shows an authorization code for the user to copy.
-pub(super) fn code(code: &str) -> Response {
+pub(super) fn code(locale: Locale, code: &str) -> Response {
     // A text area shows the whole code, and the keyboard can select all of it.
-    let body =
-        html! { p { label { "Copy this code into the app: " textarea rows="5" readonly autofocus { (code) } } } };
-    page("Authorization code", &body)
+    let body = html! {
+        p { label { (locale.text("Copy this code into the app:")) " " textarea rows="5" readonly autofocus { (code) } } }
+    };
+    page(locale, "Authorization code", &body)
 }
 
 /// Asks the user to confirm a login link.
-pub(super) fn login_link(name: &str, code: &str, token: &str) -> Response {
+pub(super) fn login_link(locale: Locale, name: &str, code: &str, token: &str) -> Response {
     let body = html! {
         form method="post" action="/login" {
             input type="hidden" name="username" value=(name);
             input type="hidden" name="code" value=(code);
             input type="hidden" name="link" value=(token);
-            button { "Log in" }
+            button { (locale.text("Log in")) }
         }
     };
-    page(&format!("Log in as @{name}"), &body)
+    page(locale, &format!("Log in as @{name}"), &body)
 }
 
 /// A page with one paragraph.
-pub(super) fn message(title: &str, text: &str) -> Response {
-    page(title, &html! { p { (text) } })
+pub(super) fn message(locale: Locale, title: &str, text: &str) -> Response {
+    page(locale, title, &html! { p { (locale.translate(text)) } })
 }
 
-pub(super) fn page(title: &str, body: &Markup) -> Response {
+pub(super) fn page(locale: Locale, title: &str, body: &Markup) -> Response {
+    let title = locale.translate(title);
     let page = html! {
         (DOCTYPE)
-        html lang="en" {
+        html lang=(locale.code()) dir=[locale.is_right_to_left().then_some("rtl")] {
             meta charset="utf-8";
             meta name="viewport" content="width=device-width";
             // Some proxies add `no-referrer`, under which a form would not send its origin.
@@ -134,6 +152,7 @@ mod tests {
             let (destination, username, error) = (Some(text), Some(text), Some(text));
             let request = vec![("state", text)];
             let page = Authorization {
+                locale: Locale::preferred_in("ar").unwrap(),
                 app: text,
                 destination,
                 permissions: "read",

@@ -3,17 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use maud::html;
 use serde::Deserialize;
 
 use crate::error::{ApiError, ApiResult};
+use crate::locale::Locale;
 use crate::oauth::login::add_device;
 use crate::oauth::mail;
-use crate::oauth::pages::page;
+use crate::oauth::pages::{message, page};
 use crate::params::Params;
-use crate::server::browser::is_cross_origin;
+use crate::server::browser::{self, is_cross_origin};
 use crate::server::caller::Visitor;
 use crate::server::passwords::check_length;
 use crate::server::rate_limits::Principal;
@@ -35,26 +36,26 @@ pub(super) fn routes() -> Routes {
 }
 
 /// `GET /forgot`
-async fn ask(Visitor { gateway, .. }: Visitor) -> Response {
-    let info = gateway.info().await;
+async fn ask(Visitor { gateway, headers, .. }: Visitor) -> Response {
+    let (info, locale) = (gateway.info().await, browser::locale(&headers));
     let contact = info.get("contact_email").or(gateway.topology.web.contact.as_deref());
     let body = html! {
         @if gateway.settings.email.is_some() {
             form method="post" action="/forgot" {
                 label {
-                    "Username or e-mail address "
+                    (locale.text("Username or e-mail address")) " "
                     input name="account" autocomplete="username" autocapitalize="none" spellcheck="false" maxlength="254" required;
                 }
-                button { "Send a reset link" }
+                button { (locale.text("Send a reset link")) }
             }
         }
         p {
-            "An administrator can give you a reset link, also if you have lost your authenticator app."
-            @if let Some(contact) = contact { " Contact " (contact) "." }
+            (locale.text("An administrator can give you a reset link, also if you have lost your authenticator app."))
+            @if let Some(contact) = contact { " " (locale.translate(&format!("Contact {contact}."))) }
         }
-        p { a href="/" { "Back to the login page" } }
+        p { a href="/" { (locale.text("Back to the login page")) } }
     };
-    page("Forgot password?", &body)
+    page(locale, "Forgot password?", &body)
 }
 
 #[derive(Deserialize)]
@@ -65,11 +66,12 @@ struct RequestParams {
 /// `POST /forgot`. The account is looked up after the response, so that not even its timing says whether one was found.
 async fn request(visitor: Visitor, Params(RequestParams { account }): Params<RequestParams>) -> ApiResult {
     check_origin(&visitor)?;
-    let Visitor { gateway, base, addr, .. } = visitor;
+    let (locale, Visitor { gateway, base, addr, .. }) = (visitor.locale(), visitor);
     gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     if let Err(error) = gateway.rate_limits.new_password(token_key(&format!("resets from {addr}"))) {
-        return Ok((StatusCode::TOO_MANY_REQUESTS, page("Too many attempts", &html! { p { (error.message()) } }))
-            .into_response());
+        return Ok(
+            (StatusCode::TOO_MANY_REQUESTS, message(locale, "Too many attempts", error.message())).into_response()
+        );
     }
     let (sender, account) = (Arc::clone(&gateway), account.chars().take(300).collect());
     gateway.tasks.spawn(async move {
@@ -78,10 +80,10 @@ async fn request(visitor: Visitor, Params(RequestParams { account }): Params<Req
         }
     });
     let body = html! {
-        p { "If that account has a confirmed e-mail address, a link is on its way. At most one is sent every 15 minutes." }
-        p { a href="/" { "Back to the login page" } }
+        p { (locale.text("If that account has a confirmed e-mail address, a link is on its way. At most one is sent every 15 minutes.")) }
+        p { a href="/" { (locale.text("Back to the login page")) } }
     };
-    Ok(page("Check your e-mail", &body))
+    Ok(page(locale, "Check your e-mail", &body))
 }
 
 async fn send_links(gateway: &Gateway, base: &str, account: String) -> ApiResult<()> {
@@ -104,33 +106,46 @@ struct ResetParams {
 }
 
 /// `GET /reset`. It changes nothing, because mail scanners fetch links too.
-async fn show(Params(params): Params<ResetParams>) -> Response {
-    form(&params, None)
+async fn show(headers: HeaderMap, Params(params): Params<ResetParams>) -> Response {
+    form(browser::locale(&headers), &params, None)
 }
 
-fn form(params: &ResetParams, error: Option<&str>) -> Response {
+fn form(locale: Locale, params: &ResetParams, error: Option<&str>) -> Response {
     let body = html! {
-        @if let Some(error) = error { p role="alert" { (error) } }
+        @if let Some(error) = error { p role="alert" { (locale.translate(error)) } }
         form method="post" action="/reset" {
             input type="hidden" name="code" value=(params.code);
-            label { "Username " input name="username" value=(params.username) autocomplete="username" readonly; }
             label {
-                "New password "
+                (locale.text("Username")) " "
+                input name="username" value=(params.username) autocomplete="username" readonly;
+            }
+            label {
+                (locale.text("New password")) " "
                 input name="password" type="password" autocomplete="new-password" minlength=(PASSWORD_CHARS_MIN) required;
             }
-            button { "Change password" }
+            button { (locale.text("Change password")) }
         }
-        p { "This logs out all your browsers, apps and devices. " a href="/forgot" { "Request a new link" } }
+        p {
+            (locale.text("This logs out all your browsers, apps and devices.")) " "
+            a href="/forgot" { (locale.text("Request a new link")) }
+        }
     };
-    page("Choose a new password", &body)
+    page(locale, "Choose a new password", &body)
 }
 
 /// `POST /reset`
 async fn reset(visitor: Visitor, Params(params): Params<ResetParams>) -> ApiResult {
     check_origin(&visitor)?;
+    let locale = visitor.locale();
     Ok(match change_password(&visitor, &params).await {
-        Ok(()) => page("Password changed", &html! { p { a href="/" { "Log in with your new password" } } }),
-        Err(error) => (error.clone().into_response().status(), form(&params, Some(error.message()))).into_response(),
+        Ok(()) => page(
+            locale,
+            "Password changed",
+            &html! { p { a href="/" { (locale.text("Log in with your new password")) } } },
+        ),
+        Err(error) => {
+            (error.clone().into_response().status(), form(locale, &params, Some(error.message()))).into_response()
+        }
     })
 }
 

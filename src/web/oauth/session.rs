@@ -53,7 +53,8 @@ async fn log_in(visitor: Visitor, Params((params, credentials)): Params<(LoginPa
     }
     match login::log_in(&visitor, &credentials, token.clone()).await {
         Err(error) if is_link && error.is_rate_limited() => {
-            Ok((StatusCode::TOO_MANY_REQUESTS, pages::message("Too many attempts", error.message())).into_response())
+            Ok((StatusCode::TOO_MANY_REQUESTS, pages::message(visitor.locale(), "Too many attempts", error.message()))
+                .into_response())
         }
         Err(error) if error.is_forbidden() => {
             let suspended = Caller::of_suspended(&visitor.gateway, Arc::clone(&visitor.base), token.clone()).await?;
@@ -152,7 +153,7 @@ async fn show_link(visitor: Visitor, uri: Uri, Params(credentials): Params<Crede
         let target = if is_same { "/".to_owned() } else { format!("/?{}", uri.query().unwrap_or_default()) };
         return Ok(Redirect::to(&target).into_response());
     }
-    Ok(pages::login_link(&handle(name), code, Token::of_browser()?.text()))
+    Ok(pages::login_link(visitor.locale(), &handle(name), code, Token::of_browser()?.text()))
 }
 
 /// `POST /logout`. Also clears a cookie whose token is no longer valid, such as that of a deleted account.

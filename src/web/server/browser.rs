@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 use axum::response::Response;
 
+use crate::locale::Locale;
 use crate::token::Token;
 
 /// The name of the session cookie, whose value is an access token. Release 2f6f3f83 used it with HTTPS too.
@@ -20,6 +21,12 @@ fn named_cookie<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
     let cookies = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
     let mut pairs = cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
     pairs.find(|(name, _)| *name == wanted).map(|(_, value)| value)
+}
+
+/// The language that was chosen in the web UI, or else the browser's.
+pub fn locale(headers: &HeaderMap) -> Locale {
+    let accepted = || Locale::preferred_in(headers.get(header::ACCEPT_LANGUAGE)?.to_str().ok()?);
+    named_cookie(headers, "gaggle-language").and_then(Locale::preferred_in).or_else(accepted).unwrap_or_default()
 }
 
 /// Whether the browser may be logged in.

@@ -14,6 +14,7 @@ use crate::entities::account::Accounts;
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
+use crate::locale::Locale;
 use crate::server::app_tokens::AppToken;
 use crate::server::bearer::explicit_token;
 use crate::server::browser::{cookie, is_cross_origin, is_loopback, is_same_origin};
@@ -83,6 +84,13 @@ pub struct Visitor {
     /// The access token that the client sent, which has not been checked. A cookie does not count.
     pub bearer: Option<String>,
     _in_flight: Place<Principal>,
+}
+
+impl Visitor {
+    /// The language of its pages.
+    pub fn locale(&self) -> Locale {
+        super::browser::locale(&self.headers)
+    }
 }
 
 impl FromRequestParts<Arc<Gateway>> for Visitor {

@@ -21,10 +21,11 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::error::{ApiError, ApiResult};
+use crate::locale::Locale;
 use crate::server::exchange::Exchange;
 use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, exact_address};
 use crate::server::state::{Gateway, Routes};
-use crate::server::{bearer, local_gateways, rate_headers};
+use crate::server::{bearer, browser, local_gateways, rate_headers};
 use gaggle_base::convert::{network, to_usize};
 use gaggle_client::Place;
 use gaggle_net::tasks::Tracker;
@@ -75,8 +76,10 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     let page = gateway.local_gateways.adopt(request.headers_mut());
     let origins =
         if uri.path().starts_with("/api/") { Vec::new() } else { gateway.local_gateways.origins(request.headers()) };
+    // Only the web UI sends this header. Apps may compare the English messages.
+    let locale = request.headers().contains_key("x-account").then(|| browser::locale(request.headers()));
     let secured = |response| {
-        let mut response = with_security_headers(uri.path(), response);
+        let mut response = with_security_headers(uri.path(), translated(response, locale.unwrap_or_default()));
         local_gateways::extend_policy(&origins, response.headers_mut());
         if let Some(origin) = page {
             local_gateways::share_with(origin, response.headers_mut());
@@ -105,6 +108,15 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
         rate_headers::add(&mut response, || gateway.rate_limits.anonymous_allowance(addr));
     }
     secured(response)
+}
+
+/// Translates the message of an error.
+fn translated(mut response: Response, locale: Locale) -> Response {
+    if let Some(error) = response.extensions_mut().remove::<ApiError>().filter(|_| locale != Locale::default()) {
+        response.headers_mut().remove(header::CONTENT_LENGTH);
+        *response.body_mut() = error.body(&locale.translate(error.message())).into();
+    }
+    response
 }
 
 /// Removes repeated and trailing slashes, which apps send when the server's URL was entered with a slash at its end.
