@@ -45,10 +45,10 @@ function Device({ device, onRevoke }) {
 const inOrder = (devices) => [...devices].reverse().sort((one, other) => other.this - one.this);
 
 /** People of whom one wants to hear less, and the way back. */
-function Silenced({ title, list, action, text }) {
-  const [accounts, setAccounts] = useState([]);
+function Silenced({ title, list, action, text, empty = null }) {
+  const [accounts, setAccounts] = useState(null);
   useEffect(() => void getAll(`/api/v1/${list}`).then(setAccounts, () => {}), [list]);
-  if (accounts.length === 0) return null;
+  if (!accounts?.length) return accounts && empty;
   const end = async ({ id }) => {
     if (await relate({ id }, action)) setAccounts((known) => known.filter((one) => one.id !== id));
   };
@@ -61,10 +61,19 @@ function Silenced({ title, list, action, text }) {
       <button class="quiet-button" aria-label=${`${text} ${account.acct}`} onClick=${() => end(account)}>${text}</button>
     </li>`;
   return html`<section class="settings">
-    <h2>${title}</h2>
+    ${title && html`<h2>${title}</h2>`}
     <ul class="devices">${accounts.map(row)}</ul>
   </section>`;
 }
+
+const SILENCED = {
+  mutes: { title: t("Muted users"), list: "mutes", action: "unmute", text: t("Unmute") },
+  blocks: { title: t("Blocked users"), list: "blocks", action: "unblock", text: t("Unblock") },
+};
+
+/** @param {{ list: keyof typeof SILENCED }} props */
+export const SilencedPage = ({ list }) =>
+  html`<${Top} title=${SILENCED[list].title} hasBack /><${Silenced} ...${SILENCED[list]} title="" empty=${html`<p class="empty">${t("No accounts match.")}</p>`} />`;
 
 /** The hashtags that one follows. */
 function Hashtags() {
@@ -174,8 +183,8 @@ export function Settings() {
     <${Group} name="privacy">
       <${PrivacySettings} />
       <${AutoDelete} />
-      <${Silenced} title=${t("Muted users")} list="mutes" action="unmute" text=${t("Unmute")} />
-      <${Silenced} title=${t("Blocked users")} list="blocks" action="unblock" text=${t("Unblock")} />
+      <${Silenced} ...${SILENCED.mutes} />
+      <${Silenced} ...${SILENCED.blocks} />
       ${canMove && html`<${DomainBlocks} />`}
       <a class="view-link" href="/settings/severed">${icon("block")} ${t("Cut follows")}</a>
       <a class="view-link" href="/settings/standing">${icon("shield")} ${t("Moderation decisions")}</a>

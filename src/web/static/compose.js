@@ -15,7 +15,7 @@ import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { icon } from "./icons.js";
 import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
-import { locale, t } from "./lib/i18n.js";
+import { directionOf, locale, t } from "./lib/i18n.js";
 import { CHARS_MAX, postLength } from "./lib/length.js";
 import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames, withoutMentions } from "./lib/mentions.js";
 import { loadModule, onDemand } from "./lib/on-demand.js";
@@ -407,7 +407,7 @@ export function Compose({
         ref=${area}
         rows="1"
         readonly=${isBusy}
-        dir="auto"
+        dir=${directionOf(text)}
         value=${text}
         placeholder=${question}
         aria-label=${question}

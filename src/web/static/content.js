@@ -22,6 +22,9 @@ export function plain(html) {
 /** The elements that are copied. None keeps an attribute but its language, so a remote post cannot use the UI's classes or actions. */
 const ELEMENTS = /^(p|span|ul|ol|li|blockquote|pre|code|strong|b|em|i|u|s|del|ruby|rt|rp|sub|sup)$/;
 
+/** @type {(element: Element) => Record<string, unknown>} The attributes that number a list. */
+const numbering = (element) => Object.fromEntries(["start", "reversed", "value"].filter((name) => element.hasAttribute(name)).map((name) => [name, element[name]]));
+
 function convert(node, emojis, status) {
   if (node.nodeType === Node.TEXT_NODE) return node.parentElement.closest("pre, code") ? node.data : withEmoji(unwrapped(node), emojis);
   if (node.nodeType !== Node.ELEMENT_NODE) return null;
@@ -33,7 +36,7 @@ function convert(node, emojis, status) {
   // Mastodon shortens links with these classes. Elsewhere they could hide text from moderators.
   if (node.closest("a") && classes.contains("invisible")) return null;
   if (node.closest("a") && classes.contains("ellipsis")) return [children(), "…"];
-  return ELEMENTS.test(name) ? h(name, { ...(node.lang && { lang: node.lang }), ...(name === "ol" && { start: node.start }) }, children()) : node.textContent;
+  return ELEMENTS.test(name) ? h(name, { ...(node.lang && { lang: node.lang }), ...numbering(node) }, children()) : node.textContent;
 }
 
 /** Paragraphs keep their white space, but a newline in HTML is not a line break. */

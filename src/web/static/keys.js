@@ -27,6 +27,8 @@ const KEYS = [
   ["n", t("New post")],
   ["r", t("Reply")],
   ["l", t("Like")],
+  ["f", t("Like")],
+  ["x", t("Show more")],
   ["b", t("Boost")],
   ["s", t("Bookmark")],
   ["/", t("Search")],
@@ -132,6 +134,8 @@ const ACTS = {
   // Nobody else sees that one begins to answer, so it needs no focus where only one post can be meant.
   r: () => press("reply", focused() ?? document.querySelector(".post.main")),
   l: () => press("like"),
+  f: () => press("like"),
+  x: () => (isLed ? focused()?.querySelector('[data-action="unfold"]')?.click() : ignoreWord()),
   b: () => press("boost"),
   s: () => press("bookmark"),
   "/": () => {

@@ -56,6 +56,7 @@ const Profile = view(() => import("./profile.js"), "Profile");
 const ScheduledPosts = view(() => import("./composer/scheduled.js"));
 const Search = view(() => import("./search.js"), "Search");
 const Settings = view(() => import("./access.js"), "Settings");
+const SilencedPage = view(() => import("./access.js"), "SilencedPage");
 const Policy = view(() => import("./site/about.js"), "Policy");
 const Share = view(() => import("./federation/visitors.js"), "Share");
 const Severed = view(() => import("./standing/severed.js"));
@@ -181,6 +182,9 @@ function open({ path, query, key }, account, mayRead, isKnown) {
       return [t("Cluster status"), html`<${Mesh} />`];
     case "/settings":
       return [t("Settings"), html`<${Settings} />`];
+    case "/blocks":
+    case "/mutes":
+      return [t("Settings"), html`<${SilencedPage} key=${path} list=${path.slice(1)} />`];
     case "/settings/standing":
       return [t("Settings"), html`<${Decisions} />`];
     case "/settings/severed":

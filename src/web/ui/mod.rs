@@ -1,5 +1,6 @@
 //! The web UI's files, and generated avatars. The UI itself is in `../static`, and uses the same API as any app.
 
+mod aliases;
 mod assets;
 mod avatars;
 mod emoji;
@@ -14,5 +15,5 @@ use gaggle_base::topology::Web;
 /// The routes of the web UI, including the fallback for every unknown path.
 pub(crate) fn routes(web: &Web) -> Routes {
     let routes = assets::routes().merge(avatars::routes()).merge(icon::routes()).merge(manifest::routes());
-    rate_limit::wrap(routes.merge(previews::routes()), web.clone())
+    rate_limit::wrap(routes.merge(aliases::routes()).merge(previews::routes()), web.clone())
 }

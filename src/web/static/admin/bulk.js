@@ -1,7 +1,7 @@
 // A list of accounts with a selection, the actions on that, and their undo.
 
 import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
-import { get, post } from "../api.js";
+import { get, getAll, post } from "../api.js";
 import { Placeholders } from "../components/placeholders.js";
 import { confirm } from "../dialog.js";
 import { t } from "../lib/i18n.js";
@@ -27,10 +27,10 @@ const REREAD_EVERY = 1_000;
 const NOTHING = { all: null, ids: [] };
 
 /** @type {Record<string, string>} */
-const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), reject: t("Reject") };
+const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), approve: t("Approve"), reject: t("Reject") };
 
 /** @type {Record<string, string[]>} The actions for the accounts in each state. */
-const TYPES = { "": ["silence", "suspend"], pending: ["reject"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
+const TYPES = { "": ["silence", "suspend"], pending: ["approve", "reject"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
 
 /** @type {(action: BulkAction, onChange: () => unknown) => unknown} */
 function actionRow({ id, type, text, created_at: at, total, done, undone, finished, kept }, onChange) {
@@ -59,6 +59,21 @@ const PastActions = ({ actions: [latest, ...earlier], more, onChange }) =>
     }
   </section>`;
 
+/**
+ * Approves the selected applicants one by one. It creates accounts, so unlike a bulk action it has no undo.
+ * @param {string} parameters
+ * @param {Selection} selection
+ */
+async function approve(parameters, { all, ids }) {
+  /** @type {{ id: string }[] | null} */
+  const matches = all && (await getAll(`/api/v2/admin/accounts?${parameters}&max_id=${all.max_id}`));
+  let failure;
+  for (const id of matches?.map((one) => one.id).filter((one) => !ids.includes(one)) ?? ids) {
+    await post(`/api/v1/admin/accounts/${id}/approve`).catch((error) => (failure = error));
+  }
+  if (failure) throw failure;
+}
+
 /** @param {{ parameters: string, selection: Selection, select: (selection: Selection) => void, onChange: () => unknown }} props */
 function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
   const [isBusy, setBusy] = useState(false);
@@ -69,7 +84,8 @@ function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
   const send = async (type) => {
     const accounts = all ? { all: true, max_id: all.max_id, except_ids: ids } : { account_ids: ids };
     setBusy(true);
-    if (await attempt(post(`${ACTIONS}?${parameters}`, { type, text: message.current?.value, ...accounts }), t("Saved."))) select(NOTHING);
+    const sent = type === "approve" ? approve(parameters, { all, ids }) : post(`${ACTIONS}?${parameters}`, { type, text: message.current?.value, ...accounts });
+    if (await attempt(sent, t("Saved."))) select(NOTHING);
     setBusy(false);
     focusTitle();
     onChange();
@@ -85,7 +101,7 @@ function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
     </div>
     ${count > 0 && types.includes("suspend") && html`<${FollowCounts} path="/api/gaggle/admin/selection?${named}" />`}
     ${count > 0 && types.includes("suspend") && html`<label>${t("Message to the users (optional)")} <input ref=${message} name="bulk-reason" maxlength="500" dir="auto" /></label>`}
-    ${count > 0 && html`<div class="admin-actions">${types.map((type) => html`<button class="button danger" data-action="bulk-${type}" disabled=${isBusy} onClick=${() => act(type)}>${LABELS[type]}</button>`)}</div>`}
+    ${count > 0 && html`<div class="admin-actions">${types.map((type) => html`<button class="button ${type === "approve" ? "" : "danger"}" data-action="bulk-${type}" disabled=${isBusy} onClick=${() => act(type)}>${LABELS[type]}</button>`)}</div>`}
   </div>`;
 }
 

@@ -35,12 +35,13 @@ export default function Administration() {
   const isFederating = useSignal(federates);
   // The role may have changed since the page was loaded.
   useEffect(() => void findMe(), []);
+  useEffect(() => void document.querySelector(".admin-sections [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" }), [path]);
   const top = html`<${Top} title=${t("Administration")} hasBack />`;
   if (!isStaff()) return html`${top}<p class="empty">${t("Only admins and moderators can open this page.")}</p>`;
   const sections = Object.entries(SECTIONS).filter(([name, { isForAdmins }]) => (!isForAdmins || isAdmin()) && (name !== "federation" || isFederating));
   const [open, { View }] = sections.find(([name]) => path === `/admin/${name}`) ?? sections[0];
   return html`${top}
-    <nav class="sections" aria-label=${t("Administration")}>
+    <nav class="sections admin-sections" aria-label=${t("Administration")}>
       ${sections.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
     </nav>
     ${isAdmin() && ["waves", "federation"].includes(open) && html`<${LoadedHoldOffer} />`}

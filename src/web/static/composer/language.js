@@ -14,15 +14,18 @@ const lastChosen = preference("post-language");
 /** @returns {string} The language with which a new post starts. */
 export const defaultLanguage = () => lastChosen.value || me.value?.source?.language || chosenLanguage.value || languageOf(navigator.language);
 
-/** The user's own languages come first. @param {string} value */
-function optionsWith(value) {
+/** @type {(further: string[]) => string[][]} The code and the name of each language. The user's own come first. */
+export function languagesWith(further) {
   const names = new Intl.DisplayNames(locale, { type: "language" });
   /** @type {(code: string) => string} Apps may have stored a code that `Intl` rejects. */
   const nameOf = (code) => (/^[a-z]{2,3}$/.test(code) && names.of(code)) || code || "–";
   const sorted = CODES.map((code) => [code, nameOf(code)]).sort((one, other) => one[1].localeCompare(other[1], locale));
-  const codes = new Set([...navigator.languages.map(languageOf), ...sorted.map(([code]) => code), value]);
-  return [...codes].map((code) => html`<option key=${code} value=${code}>${nameOf(code)}</option>`);
+  const codes = new Set([...navigator.languages.map(languageOf), ...sorted.map(([code]) => code), ...further]);
+  return [...codes].map((code) => [code, nameOf(code)]);
 }
+
+/** @param {string} value */
+const optionsWith = (value) => languagesWith([value]).map(([code, name]) => html`<option key=${code} value=${code}>${name}</option>`);
 
 /**
  * A native `<select>` that shows only the language's code while it is closed.

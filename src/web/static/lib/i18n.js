@@ -8,7 +8,7 @@ import { preference } from "./preferences.js";
 /** @typedef {Record<string, string | PluralForms>} Catalogue */
 
 /** The UI's languages, by their own names. */
-export const LANGUAGES = { en: "English", de: "Deutsch", es: "Español", fr: "Français", ja: "日本語", ar: "العربية" };
+export const LANGUAGES = { en: "English", de: "Deutsch", es: "Español", fr: "Français", pt: "Português", ja: "日本語", zh: "简体中文", ar: "العربية" };
 
 /** A key of `LANGUAGES`, or empty to follow the browser. */
 export const chosenLanguage = preference("language");
@@ -70,5 +70,17 @@ export const t = (message, values = {}) => rich(message, values).join("");
 /** @type {(count: number, unit: string, unitDisplay?: "long" | "narrow") => string} Such as "3 days". */
 export const quantity = (count, unit, unitDisplay = "long") => count.toLocaleString(locale, { style: "unit", unit, unitDisplay });
 
+/**
+ * The direction of a draft. As in a displayed post, its mentions, hashtags and links do not decide it.
+ * @param {string} text
+ * @returns {"rtl" | "auto"}
+ */
+export function directionOf(text) {
+  const [letter] = /\p{L}/u.exec(text.replace(/(https?:\/\/|[@#])\S*/gi, "")) ?? [];
+  return letter && RIGHT_TO_LEFT.test(letter) ? "rtl" : "auto";
+}
+
+// The server's own pages, such as the password reset, follow the choice too.
+document.cookie = `gaggle-language=${language}; Path=/; SameSite=Lax; Max-Age=${chosenLanguage.value ? 365 * 86_400 : 0}`;
 Object.assign(document.documentElement, { lang: language, dir: isRightToLeft ? "rtl" : "ltr" });
 await loadCatalogue(["main"]);

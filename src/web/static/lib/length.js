@@ -71,13 +71,17 @@ function pathOf(text, before) {
   return trimEnd(balanced(path), TRAILING);
 }
 
+/** @type {(name: string) => boolean} Whether a name has other letters, and is no local mention that words follow without a space. */
+const isInternational = (name) => /\P{ASCII}/u.test(name) && !/^[\w-]+\.?[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}\p{sc=Lao}\p{sc=Mymr}\p{sc=Khmr}]/u.test(name);
+
 /** @type {(text: string) => string} A text without links, with every `@name@domain` shortened to `@name`. */
 function withoutDomains(text) {
   let [short, from] = ["", 0];
-  for (const { index, 1: name } of text.matchAll(/@(?=([\w.+~-]*[\w-])@)/g)) {
+  for (const { index, 1: name } of text.matchAll(/@(?=([\w.+~-]*[\w-]|[\p{Alpha}\p{N}_.-]+)@)/gu)) {
     const start = index + 1 + name.length;
     const host = index < from || /[\w/]/.test(text[index - 1] ?? "") ? "" : authority(text.slice(start + 1));
-    if (host) [short, from] = [short + text.slice(from, start), start + 1 + host.length];
+    const isHandle = /^[\w.+~-]*[\w-]$/.test(name) || (isInternational(name) && /[.:]/.test(host) && text[start + 1 + host.length] !== "@");
+    if (host && isHandle) [short, from] = [short + text.slice(from, start), start + 1 + host.length];
   }
   return short + text.slice(from);
 }

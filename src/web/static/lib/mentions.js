@@ -5,7 +5,7 @@ import { get, query } from "../api.js";
 import { serverIn } from "./federation.js";
 import { t } from "./i18n.js";
 
-const MENTION = /(?:^|[^\w/=@])@(\w[\w.~-]*@[\w.-]+:\d+|\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/g;
+const MENTION = /(?:^|[^\w/=@])@((?![\w.-]+[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}])[\p{Alpha}\p{N}_][\p{Alpha}\p{N}_.~-]*@[\w-]+(?:\.[\w-]*\w|:\d+)+|\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/gu;
 /** The most names of one text that are looked up. */
 const NAMES_MAX = 20;
 const PAUSE = 400;
@@ -15,7 +15,7 @@ export const mentionsIn = (text) => [...new Set([...text.replace(/https?:\/\/\S+
 
 /** @type {(text: string, names: string[]) => string} Removes the `@` before these names, which makes them plain words. */
 export const withoutMentions = (text, names) =>
-  text.replace(new RegExp(`https?://\\S+|${MENTION.source}`, "gi"), (all, name) => (names.includes(name?.toLowerCase()) ? all.replace("@", "") : all));
+  text.replace(new RegExp(`https?://\\S+|${MENTION.source}`, "giu"), (all, name) => (names.includes(name?.toLowerCase()) ? all.replace("@", "") : all));
 
 /** @type {(name: string) => Promise<boolean>} A final hyphen may be punctuation. The server checks a remote account when the post is sent. */
 const exists = async (name) =>

@@ -14,7 +14,11 @@ export const isWrite = (method, path) => method !== "GET" && path.startsWith("/a
  * The headers of a request. Call it once for each act of the user, and send the result with every attempt.
  * @type {(method: string, path: string, account: string) => Record<string, string>}
  */
-export const headersFor = (method, path, account) => ({ "X-Account": account, ...(isWrite(method, path) && { "Idempotency-Key": newKey() }) });
+export const headersFor = (method, path, account) => ({
+  "X-Account": account,
+  "Accept-Language": document.documentElement.lang,
+  ...(isWrite(method, path) && { "Idempotency-Key": newKey() }),
+});
 
 /** @type {(path: string) => string} What a write changes, such as `statuses/12` for both a like and an edit. */
 const subjectOf = (path) =>
