@@ -370,6 +370,11 @@ pub struct PublicKey(pub [u8; 32]);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct UserId(pub [u8; 16]);
 
+/// The hash that identifies something other than an account, such as a job, an invite, a report or a device.
+///
+/// It has the type of an account's id, because released signatures such as `RecordKey::Id` do.
+pub type KeyHash = UserId;
+
 impl UserId {
     /// The author of entries that no user requested.
     pub const NOBODY: Self = Self([0; 16]);

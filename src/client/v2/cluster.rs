@@ -4,7 +4,7 @@ use super::handle::Client;
 use crate::error::ClientError;
 use crate::handle;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::UserId;
+use gaggle_base::id::KeyHash;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -31,13 +31,13 @@ impl handle::Client {
 impl Client {
     /// Writes a record, and waits for every reachable host.
     #[doc(hidden)]
-    pub async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
+    pub async fn put_record<T: OperatorRecord>(&self, key: KeyHash, value: &T) -> Result<Written, ClientError> {
         self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
     }
 
     /// The value of one record of a small collection.
     #[doc(hidden)]
-    pub async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
+    pub async fn record<T: OperatorRecord>(&self, key: KeyHash) -> Result<Option<T>, ClientError> {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
     }
 

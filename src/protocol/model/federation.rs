@@ -12,13 +12,13 @@ use super::posts::post::{PostId, Presentation, Visibility};
 use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteState, RemoteTally};
 use super::users::account::Profile;
 use super::users::admin::Report;
-use gaggle_base::id::{EntryId, PostText, UserId};
+use gaggle_base::id::{EntryId, KeyHash, PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::positional;
 use gaggle_base::time::{Hlc, Wall, micros};
 
 /// The key of the only [`FederationSite`] record.
-pub const SITE_KEY: UserId = UserId::NOBODY;
+pub const SITE_KEY: KeyHash = KeyHash::NOBODY;
 
 /// The site's identity towards other servers. It is written once. It has no `Debug`, because it holds a private key.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -171,10 +171,10 @@ pub enum Received {
     Undo(#[n(0)] String, #[n(1)] Option<Toggle>),
     /// Accepts the follow request of a local account.
     #[n(5)]
-    Accept(#[n(0)] UserId),
+    Accept(#[n(0)] KeyHash),
     /// Rejects the request or ends the follow of a local account.
     #[n(6)]
-    Reject(#[n(0)] UserId),
+    Reject(#[n(0)] KeyHash),
     /// Chooses the option with this text.
     #[n(7)]
     Vote(#[n(0)] String, #[n(1)] PostId, #[n(2)] String),
@@ -313,7 +313,7 @@ impl Outgoing {
     }
 
     /// The key of its record, if that follows from no entry. Keys start with a timestamp, which orders the outbox.
-    pub fn own_key(&self) -> Option<UserId> {
+    pub fn own_key(&self) -> Option<KeyHash> {
         matches!(self.activity, Activity::PollCounts(_) | Activity::QuoteDecision(_)).then(|| {
             let mut key = key_of(super::tagged::encode(&self.activity));
             key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
@@ -340,9 +340,9 @@ pub enum Activity {
     #[n(2)]
     Delete(#[n(0)] PostId),
     #[n(3)]
-    Toggle(#[n(0)] UserId, #[n(1)] Toggle),
+    Toggle(#[n(0)] KeyHash, #[n(1)] Toggle),
     #[n(4)]
-    Undo(#[n(0)] UserId, #[n(1)] Toggle),
+    Undo(#[n(0)] KeyHash, #[n(1)] Toggle),
     /// Accepts the follow of the account that it addresses.
     #[n(5)]
     Accept,
@@ -363,7 +363,7 @@ pub enum Activity {
     DeleteAccount,
     /// Forwards the report with this key. The site signs it, so that the reporter stays unknown.
     #[n(13)]
-    Report(#[n(0)] UserId),
+    Report(#[n(0)] KeyHash),
     /// The current counts of a poll. This and the next three need cluster version 13.
     #[n(14)]
     PollCounts(#[n(0)] PostId),
@@ -389,7 +389,7 @@ impl ServerId {
     }
 
     /// The key of its [`ServerStatus`] record.
-    pub fn key(self) -> UserId {
+    pub fn key(self) -> KeyHash {
         key_of(self.0.to_be_bytes())
     }
 }
@@ -428,10 +428,10 @@ pub enum FederationQuery {
     RemoteAccounts(#[n(0)] Option<UserId>),
     /// The new activities after a key, the oldest first: `Page<(UserId, Outgoing)>`.
     #[n(3)]
-    Outbox(#[n(0)] Option<UserId>),
+    Outbox(#[n(0)] Option<KeyHash>),
     /// The same for those that some servers did not take at once.
     #[n(4)]
-    Delayed(#[n(0)] Option<UserId>),
+    Delayed(#[n(0)] Option<KeyHash>),
     /// The inboxes that may get an activity now, for the followers after an id: `Page<String>`.
     #[n(5)]
     Inboxes(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
@@ -443,7 +443,7 @@ pub enum FederationQuery {
     Post(#[n(0)] UserId, #[n(1)] PostId),
     /// The URL of a file of a remote post or profile, by the [`key_of`] that URL: `Option<String>`.
     #[n(8)]
-    Media(#[n(0)] Object, #[n(1)] UserId),
+    Media(#[n(0)] Object, #[n(1)] KeyHash),
     /// The writes that carry users' choices about the first account over to the second, for the users after an id:
     /// `Page<(UserId, Vec<Operation>)>`. This query and the next two are new in version 13.
     #[n(9)]
@@ -456,7 +456,7 @@ pub enum FederationQuery {
         #[n(1)]
         author: UserId,
         #[n(2)]
-        id: UserId,
+        id: KeyHash,
     },
     /// The quote that an account has approved with this stamp: `Option<PostId>`.
     #[n(11)]

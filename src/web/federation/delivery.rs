@@ -18,7 +18,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::id::UserId;
+use gaggle_base::id::{KeyHash, UserId};
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::DeliveryRetry;
@@ -81,14 +81,14 @@ type Ended = (ServerId, Option<Url>, Attempt);
 struct Sender {
     site: Site,
     deliveries: Deliveries,
-    prepared: BTreeMap<UserId, Shared>,
+    prepared: BTreeMap<KeyHash, Shared>,
     attempts: JoinSet<Ended>,
     next_rescan: Instant,
     /// The servers whose queues wait for the end of a block, each with an inbox.
     withheld: BTreeMap<ServerId, Url>,
     rules_changed: Instant,
     /// The id of each server's last request for a retry.
-    retried: BTreeMap<ServerId, UserId>,
+    retried: BTreeMap<ServerId, KeyHash>,
     next_retries: Instant,
 }
 
@@ -164,7 +164,7 @@ impl Sender {
                     continue;
                 }
                 // One change of a profile writes several records, and each update has the whole profile.
-                let is_same = |(_, later): &(UserId, Outgoing)| {
+                let is_same = |(_, later): &(KeyHash, Outgoing)| {
                     (later.actor, &later.activity) == (outgoing.actor, &outgoing.activity)
                 };
                 let is_obsolete =
@@ -292,7 +292,7 @@ async fn queues(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeSet<ServerId
     Ok(all.into_keys().collect())
 }
 
-async fn prepare(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Prepared> {
+async fn prepare(site: &Site, key: KeyHash, outgoing: &Outgoing) -> ApiResult<Prepared> {
     let documents = Box::pin(envelopes::render(site, key, outgoing)).await?;
     let Some(first) = documents.first() else { return Ok(Prepared::default()) };
     let is_for_followers = matches!(outgoing.activity, Activity::Create(_))

@@ -8,7 +8,7 @@ use super::accounts::{self, Remote, cut};
 use super::policies;
 use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::id::{Hashtag, PostText, UserId};
+use gaggle_base::id::{Hashtag, KeyHash, PostText, UserId};
 use gaggle_base::time::{Wall, micros};
 use gaggle_base::{build, limits};
 use gaggle_client::v2::federation_model::{Arrival, RemoteDraft};
@@ -84,7 +84,7 @@ pub(super) fn of(
     let mut draft = RemoteDraft {
         state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
         post: RemotePost {
-            key: UserId::NOBODY,
+            key: KeyHash::NOBODY,
             updated: note.updated.map(Wall),
             body: Body::default(),
             missing_parent,

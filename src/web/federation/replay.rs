@@ -17,7 +17,7 @@ use super::{accounts, inbox};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::id::{HostId, UserId};
+use gaggle_base::id::{HostId, KeyHash};
 use gaggle_base::limits;
 use gaggle_base::steady::SteadyTime;
 use gaggle_client::{Barrier, LocalStatus, Reached};
@@ -30,7 +30,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
 /// The hosts that were missing at the last attempt of each activity that still waits, by the keys of its parts.
-type Attempts = BTreeMap<Vec<UserId>, BTreeSet<HostId>>;
+type Attempts = BTreeMap<Vec<KeyHash>, BTreeSet<HostId>>;
 
 /// The hosts that are up, and how many activities each gateway has added.
 async fn changes() -> (Vec<HostId>, Vec<u64>) {

@@ -8,7 +8,7 @@ use crate::scopes::Scopes;
 use crate::server::app_slots::Slots;
 use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
-use gaggle_base::id::{PostText, PublicKey, UserId};
+use gaggle_base::id::{KeyHash, PostText, PublicKey};
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
 
@@ -82,7 +82,7 @@ async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) ->
 /// Looks up an app by its client id.
 pub async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
-    let app: UserId = id.parse().map_err(|_| unknown())?;
+    let app: KeyHash = id.parse().map_err(|_| unknown())?;
     let text = gateway.client().read(reads::auth::app(app)).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::UnknownUser, .. })) = text {
         let slot = Slots::APPS.get(gateway, app).await?.ok_or_else(unknown)?;

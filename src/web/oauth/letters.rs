@@ -5,7 +5,7 @@ use crate::locale::Locale;
 use crate::oauth::mail::Sender;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{KeyHash, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::reads;
@@ -13,7 +13,13 @@ use gaggle_client::{ClientError, ErrorCode};
 use gaggle_protocol::model::job::Letter;
 
 /// Runs the job with the key `id`, which the entry with the timestamp `cause` has caused.
-pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc, letter: &Letter) -> Result<(), Retry> {
+pub(crate) async fn run(
+    gateway: &Gateway,
+    id: KeyHash,
+    user: UserId,
+    cause: Hlc,
+    letter: &Letter,
+) -> Result<(), Retry> {
     let client = gateway.client();
     match letter {
         Letter::Text(subject, body) => send_now(gateway, id, user, subject, body.clone()).await,
@@ -49,7 +55,7 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
 }
 
 /// Sends a message to an account's confirmed address, if it has one. `id` is the key of the job, and identifies the message.
-pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
+pub async fn send_now(gateway: &Gateway, id: KeyHash, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
     let client = gateway.client();
     let addresses = client.read(reads::entrance::addresses(vec![user], client.cluster_time())).await?.pop();
     match addresses.filter(|found| found.is_confirmed).and_then(|found| found.email) {
@@ -60,7 +66,7 @@ pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str
 
 async fn send(
     gateway: &Gateway,
-    id: UserId,
+    id: KeyHash,
     (user, to): (UserId, &str),
     subject: &str,
     body: &str,
