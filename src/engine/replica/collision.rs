@@ -1,5 +1,11 @@
-//! Separates two requests of one account that have the same timestamp. The timestamp is part of an effect's key, so
-//! their effects would overwrite each other.
+//! Separates two requests of one account that have the same timestamp.
+//!
+//! A host's hybrid clock is ahead of its machine's, so it only counts up. Ann posts "a" at 1001. The host is rolled back to a
+//! snapshot from before that, and she posts "b", again at 1001. A post's key is its timestamp and its author, so when a repair
+//! brings "a" back, it would overwrite "b". Instead, "a" moves a few ticks back, to a free key.
+//!
+//! The invariant is that the effect of one request never replaces that of another. A request's earliest timestamp wins every
+//! merge, so the replicas agree on the moves too.
 
 use crate::replica::meta;
 use crate::replica::payload::{Carrier, Cause, Payload};

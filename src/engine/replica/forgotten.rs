@@ -1,4 +1,11 @@
 //! Finds the requests that a trim *forgets*: their ids are too old to be retried, so their rows can be removed.
+//!
+//! Ann posts on Monday, with a UUIDv7 as the request id. A row under that id makes her retries harmless, even after retention
+//! has removed the post. But hosts reject an id that is older than `REQUEST_MEMORY`. Once the trim has passed Monday by that
+//! time and a margin for clocks, no retry can be accepted, and the row can go.
+//!
+//! The invariant is that this depends only on the id and the replicated trim, never on a host's clock. So all hosts remove the
+//! same rows, however many steps their trim has taken. Ids without a time and permanent requests are never forgotten.
 
 use uuid::Uuid;
 

@@ -1,4 +1,12 @@
-//! A gateway that is ready to federate, and the URIs of its site. None of them follows a request's `Host`.
+//! A gateway that is ready to federate: its key, its rules and the URIs of its site.
+//!
+//! Bob's server fetches Ann's profile, and reaches any gateway, perhaps under another host name. The handler takes a [`Site`],
+//! which exists only once the pinned URL, the key and the rules for domains are loaded, and builds every URI from that URL. If
+//! this host does not know Ann and is cut off from most others, it responds with 503, because after a 404 Bob's server may
+//! delete her.
+//!
+//! The invariant is that all gateways are one server to the outside: no URI follows a request's `Host`, and a host that knows
+//! that it may lack something asks for a retry instead of denying it.
 
 use std::sync::Arc;
 use std::time::Duration;

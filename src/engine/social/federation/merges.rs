@@ -1,6 +1,9 @@
 //! Corrects other servers after two hosts have acted concurrently (P14).
 //!
-//! Each side of a partition has told the other server what was true there, and the merge may make either wrong. A record
+//! During a partition, Ann blocks the remote Bob at host A. Then Bob's `Follow` reaches host B, which sends an `Accept`. After
+//! the merge the follow has no effect, but Bob's server still believes the `Accept`. So B sends a `Reject`.
+//!
+//! The invariant is that, once the hosts have merged, the last thing that another server is told is the merged state. A record
 //! is *contested* if a merge brings a write that is older than one which this host holds. The host with the latest write
 //! always notices that, and queues the outcome. Writes that replicate in order cause nothing.
 //!

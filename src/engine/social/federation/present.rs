@@ -1,7 +1,10 @@
 //! Compares a queued activity with the present state, so that the order of deliveries does not decide the result.
 //!
-//! A partition, a refusal or a takeover can delay an activity past its opposite. Most servers believe whichever arrives
-//! last, so an attempt must end with what is true now:
+//! Ann likes Bob's post, and the `Like` waits at a host that is cut off. She undoes it at another, and the `Undo` is delivered.
+//! Most servers believe whichever arrives last, so the late `Like` would stand there for good. [`current`] finds that the like
+//! is off, and nothing is sent. A rejected delivery or a change of the sending gateway can reorder activities in the same way.
+//!
+//! The invariant is that each attempt ends with what is true at that time:
 //!
 //! | queued | the toggle is now | sent |
 //! |---|---|---|

@@ -1,7 +1,14 @@
 //! Checks acknowledgements, query results and errors against what each user has written and seen before.
 //!
-//! Most rules are the four session guarantees (P3): read your writes, monotonic reads, monotonic writes, and writes
-//! follow reads. They are relaxed for a call that continues with a reduced token after a `Missing` response.
+//! A user's post is acknowledged by host A, which then dies, and she reads her timeline at B. `on_written` has noted the post in
+//! her `Memory`, so `on_answer` fails the run if B's complete timeline lacks it. If she follows somebody, unfollows, and is told
+//! that she does not follow, `on_refused` fails it.
+//!
+//! The invariant is that every response fits the user's own history. That is the four session guarantees (P3): read your
+//! writes, monotonic reads, monotonic writes, and writes follow reads. Two things relax them:
+//!
+//! - After a `Missing` response, a call may continue with a *reduced* token, which no longer demands the missing entries.
+//! - After that, or after a rejected retry, nobody knows which of her follows and likes hold. `edges_certain` is then false.
 
 use std::collections::BTreeSet;
 
