@@ -31,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::turns::Backoff;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::{KeyHash, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -140,10 +140,10 @@ struct Rejected {
 #[derive(Debug, Default)]
 struct Server {
     /// Each activity with its sender.
-    queue: BTreeMap<Place, KeyHash>,
+    queue: BTreeMap<Place, UserId>,
     sending: Option<Place>,
     failures: u32,
-    rejected: BTreeMap<KeyHash, Rejected>,
+    rejected: BTreeMap<UserId, Rejected>,
     not_before: Wall,
 
     /// Its time in [`Deliveries::ready`].
@@ -160,7 +160,7 @@ impl Server {
     }
 
     /// When an activity of a sender may be sent, if it has let the others pass so often.
-    fn due(&self, passes: u32, sender: KeyHash) -> Wall {
+    fn due(&self, passes: u32, sender: UserId) -> Wall {
         let pause = self.rejected.get(&sender).filter(|rejected| !rejected.may_be_passed || passes > 0);
         pause.map_or(self.not_before, |pause| pause.not_before.max(self.not_before))
     }
@@ -172,7 +172,7 @@ impl Server {
     }
 
     /// Pauses a sender whose activity was rejected. Returns since when all its activities have been.
-    fn reject(&mut self, now: Wall, sent: Place, sender: KeyHash, attempt: &Attempt) -> Wall {
+    fn reject(&mut self, now: Wall, sent: Place, sender: UserId, attempt: &Attempt) -> Wall {
         let new = || Rejected { since: now, rejections: 0, not_before: now, may_be_passed: false };
         let rejected = self.rejected.entry(sender).or_insert_with(new);
         if now > after(rejected.not_before, PAUSE_LIMIT) {
@@ -347,7 +347,7 @@ impl Deliveries {
             }
             server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
         }
-        let sender = server.queue.get(&sent).copied().unwrap_or(KeyHash::NOBODY);
+        let sender = server.queue.get(&sent).copied().unwrap_or(UserId::NOBODY);
         let mut ended = vec![sent];
         match attempt {
             Attempt::Skipped => {}
@@ -391,7 +391,7 @@ impl Deliveries {
         now: Wall,
         measured: Wall,
         server: &mut Server,
-        (sent, sender): (Place, KeyHash),
+        (sent, sender): (Place, UserId),
         attempt: &Attempt,
         items: &BTreeMap<KeyHash, Item>,
     ) -> Vec<Place> {
@@ -410,7 +410,7 @@ impl Deliveries {
         if is_gone || rejected_since.is_none() {
             server.not_before = after(now, pause);
         }
-        let is_hopeless = |((passes, key), by): &(&Place, &KeyHash)| {
+        let is_hopeless = |((passes, key), by): &(&Place, &UserId)| {
             is_gone
                 || (is_broken && **by == sender && rejected_since.is_some_and(is_old))
                 || (*passes > 0 && has_failed_long)

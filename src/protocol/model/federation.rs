@@ -171,10 +171,10 @@ pub enum Received {
     Undo(#[n(0)] String, #[n(1)] Option<Toggle>),
     /// Accepts the follow request of a local account.
     #[n(5)]
-    Accept(#[n(0)] KeyHash),
+    Accept(#[n(0)] UserId),
     /// Rejects the request or ends the follow of a local account.
     #[n(6)]
-    Reject(#[n(0)] KeyHash),
+    Reject(#[n(0)] UserId),
     /// Chooses the option with this text.
     #[n(7)]
     Vote(#[n(0)] String, #[n(1)] PostId, #[n(2)] String),

@@ -13,8 +13,8 @@ fn day(number: u32) -> Wall {
 fn queue(activities: &[Activity]) -> Deliveries {
     let mut deliveries = Deliveries::new(day(0), []);
     for (key, activity) in (1..).zip(activities) {
-        let outgoing = Outgoing::new(KeyHash::NOBODY, activity.clone(), Vec::new(), day(0));
-        deliveries.add_new(day(0), gaggle_base::id::UserId([key; 16]), outgoing, [SERVER].into());
+        let outgoing = Outgoing::new(UserId::NOBODY, activity.clone(), Vec::new(), day(0));
+        deliveries.add_new(day(0), UserId([key; 16]), outgoing, [SERVER].into());
     }
     deliveries
 }

@@ -144,7 +144,7 @@ fn dated_node(rows: &dyn Rows, hash: KeyHash) -> Option<(Timestamp, ExclusionNod
 }
 
 /// The hashes of a root and of the children of each node that `find` returns.
-pub(crate) fn hashes(root: KeyHash, mut find: impl FnMut(UserId) -> Option<ExclusionNode>) -> BTreeSet<UserId> {
+pub(crate) fn hashes(root: KeyHash, mut find: impl FnMut(KeyHash) -> Option<ExclusionNode>) -> BTreeSet<KeyHash> {
     let (mut found, mut left) = (BTreeSet::new(), vec![root]);
     while let Some(hash) = left.pop() {
         if found.insert(hash) {
