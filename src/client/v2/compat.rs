@@ -61,8 +61,7 @@ impl Client {
     }
 
     async fn read_version(&self) -> Result<u16, ClientError> {
-        let mut process = self.as_process();
-        process.reads_own_data = false;
+        let process = self.as_process();
         if let Some(version) = process.read(reads::site::version()).await? {
             return Ok(version);
         }

@@ -11,6 +11,7 @@ use axum::http::header;
 use axum::response::IntoResponse;
 
 use gaggle_base::capability;
+use gaggle_client::v2::reads;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Member;
@@ -29,6 +30,8 @@ async fn download(Member { caller, .. }: Member, Path(file): Path<String>) -> Ap
     let permit = caller.gateway.upload_slots.archive(caller.me()?.user)?;
     // The user's records are complete, whoever is suspended or at a blocked server.
     if caller.client.supports(capability::STANDING).await? {
+        // This fails if the account was locked since its token was cached. Later, an error could only break the download off.
+        caller.client.read(reads::standing::strikes()).await?;
         caller.client = caller.client.for_own_data();
     }
     let (content_type, body): (_, Body) = match lists::FILES.iter().find(|(name, _)| *name == file) {
