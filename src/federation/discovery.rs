@@ -57,7 +57,8 @@ impl fmt::Display for Handle {
 /// Whether a name is safe as the local part of a handle.
 pub(crate) fn is_username(name: &str) -> bool {
     // GoToSocial names a server's own actor after its host and port.
-    (1..=WORD_BYTES_MAX).contains(&name.len()) && name.chars().all(|c| c.is_alphanumeric() || "_.-~:".contains(c))
+    (1..=WORD_BYTES_MAX).contains(&name.len())
+        && name.chars().all(|c| gaggle_base::id::spelling::is_word_char(c) || ".-~:".contains(c))
 }
 
 /// Normalises `host` or `host:port` to lowercase ASCII without a trailing dot.
@@ -133,6 +134,7 @@ mod tests {
         for (text, expected, has_port) in [
             ("@Bob@Example.ORG:8080", "bob@example.org:8080", true),
             ("acct:bob@bücher.example.", "bob@xn--bcher-kva.example", false),
+            ("हिन्दी@a.example", "हिन्दी@a.example", false),
             ("bob@[::1]", "bob@[::1]", false),
             ("bob@[::1]:81", "bob@[::1]:81", true),
         ] {

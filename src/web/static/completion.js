@@ -16,7 +16,7 @@ function wordAt(text, cursor) {
   // Two letters after a space, so that neither `:D` nor `12:30` opens the list.
   const emoji = /(?:^|[^!-~]):(\w{2,})$/.exec(text.slice(0, cursor));
   if (emoji) return { mark: ":", word: emoji[1], start: cursor - emoji[1].length - 1 };
-  const handle = federates.value && /(?:^|[^\w@/])@([\w.~-]+@[\w.:-]*|[\p{Alpha}\p{N}_.~-]+@[\w-]+[.:][\w.:-]*)$/u.exec(text.slice(0, cursor));
+  const handle = federates.value && /(?:^|[^\w@/])@([\w.~-]+@[\w.:-]*|[\p{Alpha}\p{M}\p{N}_.~-]+@[\w-]+[.:][\w.:-]*)$/u.exec(text.slice(0, cursor));
   if (handle) return { mark: "@", word: handle[1], start: cursor - handle[1].length - 1 };
   // Words of some scripts stand side by side, as in `social/model/text`.
   const found = /(?:^|[^\p{L}\p{M}\p{N}_@#/]|[\p{Script=Thai}\p{Script=Lao}\p{Script=Myanmar}\p{Script=Khmer}\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}])([@#＃])([\p{L}\p{M}\p{N}_.~·・-]+)$/u.exec(text.slice(0, cursor));

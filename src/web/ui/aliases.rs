@@ -7,7 +7,7 @@ use axum::routing::get;
 use crate::server::state::Routes;
 
 const ALIASES: &[(&str, &[&str])] = &[
-    ("/", &["/home", "/auth/sign_in", "/getting-started", "/web"]),
+    ("/", &["/home", "/auth/sign_in", "/deck/home", "/getting-started", "/web", "/web/home"]),
     ("/about", &["/about/more"]),
     ("/everybody", &["/public/local"]),
     ("/everybody?from=all", &["/public", "/public/remote"]),

@@ -68,6 +68,10 @@ fn spellings(rows: &dyn Rows, term: &str) -> Vec<String> {
         let start = String::from_iter(tag_key(term).chars().take(LETTERS_MAX));
         found.extend(TagIndex::of_terms(rows, Index::Term("").key(&[])).prefixes(&start));
     }
+    // The stress mark of a Cyrillic name ends its indexed term.
+    if term.starts_with(|letter| matches!(letter, 'а'..='ї')) {
+        found.extend(term.char_indices().skip(1).take(3 * LETTERS_MAX).map(|(at, _)| format!("{}\0", &term[..at])));
+    }
     found.sort_unstable();
     found.dedup_by(|longer, shorter| longer.starts_with(shorter.as_str()));
     found

@@ -132,7 +132,7 @@ fn remote_domain(text: &str) -> Option<Range<usize>> {
 
 /// [`remote_domain`] for a name with other letters. Without spaces, such a text may be a local mention and further words.
 fn international_domain(text: &str) -> Option<Range<usize>> {
-    let name = run(&text[1..], |char| char.is_alphanumeric() || "_-.".contains(char));
+    let name = run(&text[1..], |char| is_word_char(char) || "-.".contains(char));
     let start = 1 + name.len();
     let end = start + 1 + link::authority(text[start..].strip_prefix('@')?).len();
     let is_domain = text[start..end].contains(['.', ':']) && !text[end..].starts_with('@');

@@ -210,7 +210,8 @@ fn optional_marks_and_interchangeable_letters_are_equal_for_search_hashtags_and_
 /// The walk over stored spellings relies on both.
 #[test]
 fn only_variants_change_and_a_stored_key_folds_like_its_text() {
-    for char in ('a'..='\u{2fff}').chain('\u{a000}'..='\u{abff}').chain('\u{fb00}'..='\u{ffff}') {
+    let all = ('a'..='\u{2fff}').chain('\u{a000}'..='\u{abff}').chain('\u{fb00}'..='\u{ffff}');
+    for char in all.filter(|char| gaggle_base::id::spelling::is_word_char(*char)) {
         for text in ['x', 'ب'].map(|base| gaggle_base::id::Hashtag::fold(&format!("{base}{char}"))) {
             assert!(text.contains(is_variant) || tag_key(&text) == text, "{text:?}");
             assert!(
@@ -227,6 +228,7 @@ fn a_remote_name_may_have_any_letters() {
     let found = |text: &'static str| Vec::from_iter(super::remote_mentions(text).into_iter().map(|range| &text[range]));
     assert_eq!(found("@bär@far.example, @太郎@far.example"), ["@bär@far.example", "@太郎@far.example"]);
     assert_eq!(found("@annさん@bob.b@far.example @東京@bob.b@far.example"), ["@bob.b@far.example"; 2]);
+    assert_eq!(found("@हिन्दी@far.example @น้ำ@far.example").len(), 2);
     assert!(found("@annの宛先はann@far.example @東京@bob bär@far.example").is_empty());
 }
 

@@ -77,7 +77,7 @@ const isInternational = (name) => /\P{ASCII}/u.test(name) && !/^[\w-]+\.?[\p{sc=
 /** @type {(text: string) => string} A text without links, with every `@name@domain` shortened to `@name`. */
 function withoutDomains(text) {
   let [short, from] = ["", 0];
-  for (const { index, 1: name } of text.matchAll(/@(?=([\w.+~-]*[\w-]|[\p{Alpha}\p{N}_.-]+)@)/gu)) {
+  for (const { index, 1: name } of text.matchAll(/@(?=([\w.+~-]*[\w-]|[\p{Alpha}\p{M}\p{N}_.-]+)@)/gu)) {
     const start = index + 1 + name.length;
     const host = index < from || /[\w/]/.test(text[index - 1] ?? "") ? "" : authority(text.slice(start + 1));
     const isHandle = /^[\w.+~-]*[\w-]$/.test(name) || (isInternational(name) && /[.:]/.test(host) && text[start + 1 + host.length] !== "@");

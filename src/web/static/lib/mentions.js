@@ -5,7 +5,7 @@ import { get, query } from "../api.js";
 import { serverIn } from "./federation.js";
 import { t } from "./i18n.js";
 
-const MENTION = /(?:^|[^\w/=@])@((?![\w.-]+[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}])[\p{Alpha}\p{N}_][\p{Alpha}\p{N}_.~-]*@[\w-]+(?:\.[\w-]*\w|:\d+)+|\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/gu;
+const MENTION = /(?:^|[^\w/=@])@((?![\w.-]+[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Hang}\p{sc=Thai}])[\p{Alpha}\p{N}_][\p{Alpha}\p{M}\p{N}_.~-]*@[\w-]+(?:\.[\w-]*\w|:\d+)+|\w+(?:[-.~@]\w+)*(?:-(?=\s|$))?)/gu;
 /** The most names of one text that are looked up. */
 const NAMES_MAX = 20;
 const PAUSE = 400;
