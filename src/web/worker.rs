@@ -90,3 +90,24 @@ impl Drop for Failures {
         self.reported.inspect(|status| status.set_alarms(self.task, Vec::new()));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn failures_are_an_alarm_from_their_first_minute_until_they_end() {
+        let status: &LocalStatus = Box::leak(Box::default());
+        status.attach_thread();
+        let (parts, _queries) = status.attach();
+        let alarms = || parts.borrow().report("W1".parse().unwrap()).alarms.len();
+        let mut failures = Failures::begin("work", "no");
+        for (seconds, expected) in [(59, 0), (1, 1), (60, 1)] {
+            sleep(Duration::from_secs(seconds)).await;
+            failures.add("no");
+            assert_eq!(alarms(), expected);
+        }
+        drop(failures);
+        assert_eq!(alarms(), 0);
+    }
+}

@@ -242,5 +242,8 @@ async fn measures_say_what_a_block_would_cut() {
     assert_eq!(each(&measure(json!({"keys": keys, "start_at": since})), "/total"), ["2", "1", "1", "0"]);
     let past = measure(json!({"keys": keys, "start_at": "2020-02-28", "end_at": "2020-03-01"}));
     assert_eq!(each(&past[0]["data"], "/value"), ["0"; 3]);
+    let known = measure(json!({"keys": ["interactions", "new_users"]}));
+    assert_eq!(json!([known[0]["key"], known[1]]), json!(["new_users", null]));
+    assert_eq!(ann.get("/api/v2/admin/accounts?status=sensitized"), json!([]));
     assert_eq!(ann.ask("POST", "/api/v1/admin/measures?keys[]=new_users&start_at=soon", "").0, 422);
 }

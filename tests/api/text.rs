@@ -174,3 +174,41 @@ fn check_thread_and_edit(ann: &App, ben: &App) {
     let found = ben.get(&format!("/api/v1/notifications?since_id={}", ids[2]));
     assert_eq!((each(&found, "type"), text(&found[0]["status"]["id"])), (vec!["mention".to_owned()], ids[0].clone()));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn search_hashtags_and_filters_find_other_spellings() {
+    let site = Site::start();
+    let [ann, ben] = site.users(["ann", "ben"]);
+    ann.call("PATCH", UPDATE, "", &json!({"display_name": "عَبْدُالرَّحْمَنِ Пётр Ивано\u{301}в"}));
+    let posts = ["مُحَمَّد #أخبار", "KADIN #اخبار"].map(|status| post(&ann, &json!({"status": status})));
+    assert_eq!(each(&get(&ben, "/api/v2/search", "q", "محمد")["statuses"], "id"), [text(&posts[0]["id"])]);
+    for name in ["عبدالرحمن", "عَبْدُ", "петр", "иванов"] {
+        assert_eq!(each(&get(&ben, "/api/v1/accounts/search", "q", name), "acct"), ["ann"], "{name}");
+    }
+    let filter = json!({"title": "k", "context": ["public"], "keywords_attributes": [{"keyword": "kadın"}]});
+    ben.call("POST", "/api/v2/filters", "", &filter);
+    for tag in ["أخبار", "اخبار", "أَخْبَار"] {
+        let found = get(&ben, "/api/v1/timelines/tag/other", "any[]", tag);
+        assert_eq!((each(&found, "id").len(), &found[0]["filtered"][0]["filter"]["title"]), (2, &json!("k")), "{tag}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_public_timeline_and_its_stream_have_only_the_chosen_languages() {
+    let site = Site::start();
+    let [ann, ben] = site.users(["ann", "ben"]);
+    gaggle_testkit::http::forms::wait_for_current_version(&site.anonymous());
+    let choose = |codes: &[&str]| ann.call("PATCH", "/api/gaggle/languages", "", &json!({"chosen_languages": codes}));
+    assert_eq!(choose(&["pt", "ja"])["chosen_languages"], json!(["pt", "ja"]));
+    rejected(&ann, "PATCH", "/api/gaggle/languages", &json!({"chosen_languages": ["no code"]}));
+    let stream = ann.stream(&site.gateway(), "public", &[("accept", "text/event-stream")]).unwrap();
+    for (user, code) in [(&ben, "de"), (&ben, "pt-BR"), (&ann, "fr")] {
+        post(user, &json!({"status": format!("#tag {code}"), "language": code}));
+    }
+    let first = stream.take(20).map(Result::unwrap).find(|line| line.starts_with("data:")).unwrap();
+    assert!(first.contains("pt-BR"), "{first}");
+    let count = |user: &App, list: &str| each(&user.get(&format!("/api/v1/timelines/{list}")), "id").len();
+    assert_eq!([count(&ann, "public"), count(&ann, "tag/tag"), count(&ben, "public")], [2, 3, 3]);
+    choose(&[""]);
+    assert_eq!(count(&ann, "public"), 3);
+}

@@ -28,6 +28,7 @@ mod failover;
 mod federation;
 mod first_day;
 mod jobs;
+mod languages;
 mod late;
 mod length;
 mod members;

@@ -4,7 +4,7 @@
 //! Hosts, their network and the time are simulated, so that ten seconds of a cut cost none. All else is what runs in
 //! earnest: handshakes, pinned keys, loss recovery, idle times, stateless resets, flow control. Turmoil's own chance
 //! comes from a seed, but keys and connection ids come from the operating system: two runs of a test are alike, not the
-//! same, and what is asserted must hold in each (`docs/design/testing.md`).
+//! same, and what is asserted must hold in each.
 
 #![expect(clippy::unwrap_used, reason = "test code: what fails here fails the test")]
 

@@ -66,6 +66,9 @@ async fn a_block_of_a_range_has_its_severity_until_it_expires() {
     let path = format!("{IP}/{}", text(&range["id"]));
     assert_eq!(admin("PUT", &path, "severity=no_access").json["comment"], "school");
     assert_eq!(["192.0.2.1", "::ffff:192.0.2.1", "198.51.100.1"].map(read), [403, 403, 200]);
+    assert_eq!(["192.0.2.5:51234", "[::ffff:192.0.2.1]:80", "[::ffff:192.0.2.1]"].map(read), [403; 3]);
+    assert!(admin("PATCH", &path, "expires_in=60").json["expires_at"].is_string());
+    assert!(ann.call("PUT", &path, "", &json!({"expires_in": null}))["expires_at"].is_null());
     admin("DELETE", &path, "");
     assert_eq!(read("192.0.2.1"), 200);
 

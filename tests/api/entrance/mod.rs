@@ -3,6 +3,7 @@
 mod addresses;
 mod applicants;
 mod blocks;
+mod languages;
 
 use serde_json::json;
 

@@ -165,18 +165,36 @@ async fn a_server_that_has_fetched_a_post_hears_of_its_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_delete_is_addressed_as_its_post_was() {
+async fn a_delete_is_addressed_as_its_post_was_unless_that_was_unlisted() {
     let (_here, ann, peer) = start().await;
     block_in_place(|| {
         id_of(&ann, &peer.handle("bob"));
         let audience =
             |document: &Value| ["to", "cc"].map(|name| document[name].as_array().cloned().unwrap_or_default());
+        let mut public = None;
         for visibility in ["public", "unlisted", "private", "direct"] {
             let status = post(&ann, visibility, &format!("@{} hello", peer.handle("bob")));
-            let expected = audience(&peer.take("Create"));
+            let created = audience(&peer.take("Create"));
+            let public = public.get_or_insert(created.clone());
+            let expected = if visibility == "unlisted" { public.clone() } else { created };
             delete(&ann, &status);
             let sent = peer.take("Delete");
             assert_eq!([&audience(&sent), &audience(&sent["object"])], [&expected; 2], "{visibility}");
         }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_follow_of_a_relay_has_no_recipient_and_a_message_reaches_any_name() {
+    let (here, ann, peer) = start().await;
+    federation(&here, &["relay", "add", &peer.url("inbox")]).await;
+    block_in_place(|| {
+        let follow = peer.take("Follow");
+        assert_eq!(json!([follow["object"], follow["to"]]), json!([gaggle_federation::PUBLIC, null]));
+
+        let bear = peer.actor("bear", json!({"preferredUsername": "bär"}));
+        peer.finger(&peer.handle("b%C3%A4r"), &peer.handle("bär"), "bear");
+        post(&ann, "direct", &format!("@{} hello", peer.handle("Bär")));
+        assert_eq!(peer.take("Create")["to"], json!([bear["id"]]));
     });
 }

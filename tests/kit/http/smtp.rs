@@ -55,8 +55,7 @@ fn serve(mut stream: &TcpStream, messages: &Messages) -> io::Result<()> {
             "DATA" => {
                 stream.write_all(b"354 go on\r\n")?;
                 let text = Vec::from_iter(lines.by_ref().take_while(|line| line != ".")).join("\n");
-                // That decodes as much of quoted-printable as English text needs.
-                messages.lock().unwrap().push((to.take().unwrap(), text.replace("=\n", "").replace("=3D", "=")));
+                messages.lock().unwrap().push((to.take().unwrap(), decoded(&text)));
             }
             "QUIT" => return stream.write_all(b"221 bye\r\n"),
             _ => return stream.write_all(b"502 not implemented\r\n"),
@@ -64,4 +63,21 @@ fn serve(mut stream: &TcpStream, messages: &Messages) -> io::Result<()> {
         stream.write_all(b"250 OK\r\n")?;
     }
     Ok(())
+}
+
+/// A message with its body decoded.
+fn decoded(message: &str) -> String {
+    let (head, body) = message.split_once("\n\n").unwrap();
+    let bytes = if head.contains("Encoding: base64") {
+        data_encoding::BASE64.decode(body.replace('\n', "").as_bytes()).unwrap()
+    } else if head.contains("Encoding: quoted-printable") {
+        let body = body.replace("=\n", "");
+        let mut parts = body.split('=');
+        let first = parts.next().unwrap().bytes();
+        let escaped = parts.flat_map(|part| u8::from_str_radix(&part[..2], 16).into_iter().chain(part[2..].bytes()));
+        first.chain(escaped).collect()
+    } else {
+        body.into()
+    };
+    format!("{head}\n\n{}", String::from_utf8(bytes).unwrap().replace('\r', ""))
 }

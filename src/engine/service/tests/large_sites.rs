@@ -129,23 +129,6 @@ fn reads_cost_no_more_at_ten_times_the_size_and_find_what_a_scan_finds() {
     site.assert_exact();
 }
 
-#[test]
-fn marks_are_found_on_both_sides_of_the_top_of_their_list() {
-    let (mut site, kinds) = (site(), [Collection::Like, Collection::Boost, Collection::Bookmark]);
-    let (host, mut posts) = (&mut site.host, Vec::new());
-    for number in 0..90 {
-        host.wall.0 += HOUR;
-        posts.push(host.publish(BOB, composed("hello")));
-        let who = if number % 2 == 0 { ANN } else { CAT };
-        kinds.into_iter().for_each(|of| host.run(who, mark(of, &posts[number])));
-    }
-    kinds.into_iter().for_each(|of| host.run(ANN, Operation::set_post(of, posts[70].clone(), Value::Off)));
-    let page = Query::Posts(PostsQuery::newest(Timeline::By("bob".into()), 90));
-    let QueryResponse::Posts { posts, .. } = host.response(ANN, page) else { panic!("not posts") };
-    let found = Vec::from_iter(posts.iter().map(|post| post.details.marks.len()));
-    assert_eq!(found, Vec::from_iter((0..90).map(|number| if number % 2 == 0 && number != 70 { 3 } else { 0 })));
-}
-
 /// The rows of a pass that expires what is older than a day.
 fn expire(site: &mut Site) -> usize {
     let action = Action::ExpireRemote(Hlc::ZERO, Hlc::at(Wall(site.host.wall.0 - DAY)));

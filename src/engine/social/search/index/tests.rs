@@ -193,6 +193,20 @@ fn blocks_get_their_slices_one_by_one() {
     }
 }
 
+#[test]
+fn other_spellings_are_found_before_and_while_the_index_gets_the_current_folding() {
+    let pairs = [("مُحَمَّد", "محمد"), ("ёлка", "елка"), ("שָׁלוֹם", "שלום"), ("می\u{200c}روم", "میروم"), ("Gänse", "ganse")];
+    let mut host = three_users();
+    pairs.iter().cycle().take(25).for_each(|(written, _)| _ = host.post(2, written));
+    for version in [14, 15] {
+        host.write(Write::RaiseVersion(version));
+        while host.store_state().is_index_due {
+            index(&mut host);
+            assert_eq!(pairs.map(|(one, other)| [one, other].map(|word| found(&host, word).len())), [[5; 2]; 5]);
+        }
+    }
+}
+
 /// Reindexing a block after each edit of an old post would delay other writes.
 #[test]
 fn edited_blocks_are_reindexed_in_batches() {
