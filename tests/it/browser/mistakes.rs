@@ -232,7 +232,7 @@ async fn typing_outside_a_text_field_likes_and_boosts_nothing() {
         ann.write("[aria-label=Back]", "jb");
         assert_eq!(ann.ask(pressed), 2);
         // After a key that is no shortcut, `j` selects the post again, although it is the only one.
-        ann.press("f");
+        ann.press("q");
         ann.ask("now += 2_000");
         ann.press("js");
         assert_eq!(ann.ask(pressed), 3);
