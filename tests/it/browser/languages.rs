@@ -142,3 +142,31 @@ async fn the_keys_paths_and_lists_of_mastodon_work() {
         ann.wait_until(&format!("(await (await fetch('/api/gaggle/languages')).json()).locale === '{code}'"));
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
+async fn the_reason_of_a_wave_is_translated_and_a_list_keeps_its_numbers() {
+    let Some(driver) = Driver::start() else { return };
+    let single = start("").await;
+    let (gateway, mut ann) = (single.gateway(), Browser::at(&single.gateway()));
+    ann.sign_up("ann", json!({})).ok();
+    single.gaggle(&["admin", "grant", "ann", "--json"], b"").await.json();
+    let ken = Page::register(&driver, &gateway, "ken", PASSWORD);
+    let list = r#"<ol reversed=""><li>b</li><li value="9">a</li></ol>"#;
+    let shown = ken.ask(&format!(
+        "const load = (name) => import(document.querySelector(`[href$='/${{name}}.js']`).href);
+        const place = document.createElement('div');
+        (await load('preact-htm')).render((await load('content')).content('{list}', [], {{ mentions: [], tags: [] }}), place);
+        return place.innerHTML"
+    ));
+    assert_eq!(shown, list);
+
+    ken.ask("localStorage.language = 'ja'");
+    let id = text(&ann.get("/api/v1/accounts/lookup?acct=ken").ok()["id"]);
+    let reason = "Spam: this account took part in a wave of unsolicited posts.";
+    ann.post(&format!("/api/v1/admin/accounts/{id}/action"), json!({"type": "suspend", "warn": true, "text": reason}))
+        .ok();
+    ken.open(&gateway);
+    ken.wait_for_translation("[data-about=reason]");
+    ken.wait_for_text("スパム");
+}
