@@ -139,10 +139,8 @@ async fn update(
     Path(id): Path<String>,
     ParamsWithNulls(mut params, nulls): ParamsWithNulls<BlockParams>,
 ) -> ApiResult {
-    for (name, Verbatim(value)) in [("comment", &mut params.comment), ("expires_in", &mut params.expires_in)] {
-        if nulls.iter().any(|null| null == name) {
-            *value = Some(String::new());
-        }
+    if nulls.iter().any(|name| name == "expires_in") {
+        params.expires_in.0 = Some(String::new());
     }
     let (active, _) = blocks(&staff).await?;
     let known = find(&active, &id)?;

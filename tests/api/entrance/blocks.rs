@@ -69,6 +69,7 @@ async fn a_block_of_a_range_has_its_severity_until_it_expires() {
     assert_eq!(["192.0.2.5:51234", "[::ffff:192.0.2.1]:80", "[::ffff:192.0.2.1]"].map(read), [403; 3]);
     assert!(admin("PATCH", &path, "expires_in=60").json["expires_at"].is_string());
     assert!(ann.call("PUT", &path, "", &json!({"expires_in": null}))["expires_at"].is_null());
+    assert_eq!(ann.call("PUT", &path, "", &json!({"comment": null}))["comment"], "school");
     admin("DELETE", &path, "");
     assert_eq!(read("192.0.2.1"), 200);
 
