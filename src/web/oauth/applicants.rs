@@ -7,7 +7,7 @@ use crate::server::caller::Visitor;
 use crate::server::rate_limits::Principal;
 use crate::server::unknown_tokens::{DECLINED, PENDING};
 use gaggle_base::capability;
-use gaggle_base::convert::is_same_address;
+use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::entrance::{Applicant, Decision};
@@ -49,7 +49,9 @@ pub(super) async fn check_queue(visitor: &Visitor, typed: &str, password: &str) 
     if !sign_ups::is_approval_required(gateway).await? {
         return Ok(());
     }
-    let is_typed = |text: &str| is_same_address(text, typed);
+    // What was typed may be as long as a request, so it is converted only once.
+    let [typed, _] = address_spellings(typed);
+    let is_typed = |text: &str| address_spellings(text)[0].eq_ignore_ascii_case(&typed);
     let mut queue = sign_ups::list(gateway).await?;
     queue.retain(|one| is_typed(one.value.name.as_str()) || one.value.email.as_deref().is_some_and(is_typed));
     let Some(found) = queue.pop() else { return Ok(()) };
