@@ -1,6 +1,7 @@
 //! Fills an empty host between real processes, while users post.
 
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
@@ -113,8 +114,8 @@ fn scratch_of_backup(topology: &Path) -> u64 {
         let open =
             fs::read_dir(format!("/proc/{}/fd", child.id())).into_iter().flatten().flatten().map(|one| one.path());
         let scratch =
-            open.filter(|link| link.read_link().is_ok_and(|path| path.iter().any(|part| part == "backup.tmp")));
-        most = scratch.filter_map(|link| Some(link.metadata().ok()?.len())).sum::<u64>().max(most);
+            open.filter(|link| link.read_link().is_ok_and(|path| path.to_string_lossy().ends_with(" (deleted)")));
+        most = scratch.filter_map(|link| Some(link.metadata().ok()?.blocks() * 512)).sum::<u64>().max(most);
         std::thread::sleep(Duration::from_millis(1));
     }
     assert!(child.wait().unwrap().success(), "the backup has failed");

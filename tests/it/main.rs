@@ -47,6 +47,7 @@ mod repair;
 mod retention;
 mod s3;
 mod setup;
+mod slow_backups;
 mod snapshots;
 mod streams;
 mod systemd;

@@ -33,3 +33,5 @@ pub const BACKUP_SCRUB_ALL_BYTES: u64 = 64 << 20;
 pub const BACKUP_TEXT_BYTES_MAX: usize = 1 << 20;
 /// The largest index of a backup, which names 30 million media files. A larger one counts as damaged.
 pub const BACKUP_INDEX_BYTES_MAX: usize = 1 << 30;
+/// On a large disk, long reads may grow a store by this much, or by four times its rows if that is more.
+pub const READER_GROWTH_MAX: u64 = 1 << 30;

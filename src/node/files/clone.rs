@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use super::handle::Files;
 use super::peers::{Peer, unexpected};
 use super::transfer::{self, Pace, blocking, on_transfer_thread};
-use crate::store::LmdbStore;
+use crate::store::{LEASE_POLL, LmdbStore, Store};
 use gaggle_base::id::HostId;
 use gaggle_engine::wire::files::{CloneHead, ClonePart, FileRequest, FileResponse, Replica};
 use gaggle_net::{RecvStream, SendStream};
@@ -19,14 +19,20 @@ pub(crate) const QUEUED_PARTS: usize = 12;
 /// So much is sent at full speed, which is over before users notice it.
 const UNPACED_BYTES: u64 = 64 << 20;
 
-/// Sends a store. The read transaction ends when the receiver is gone or stalls.
+/// Sends a store. The read transaction ends when the receiver is gone or stalls, or its lease is revoked.
 pub(super) async fn send(out: &mut SendStream, store: Arc<LmdbStore>) -> io::Result<()> {
     let (queue, mut messages) = mpsc::channel(QUEUED_PARTS);
     let read = move || {
         store.check_cloneable()?;
+        let lease = store.lease();
         let original = store.original()?;
         queue.blocking_send(FileResponse::Clone(original.head.clone()))?;
-        original.each_part(|part| Ok(queue.blocking_send(FileResponse::ClonePart(part))?))
+        original.each_part(|part| {
+            while lease.check().map(|()| queue.capacity() == 0 && !queue.is_closed())? {
+                std::thread::sleep(LEASE_POLL);
+            }
+            Ok(queue.blocking_send(FileResponse::ClonePart(part))?)
+        })
     };
     let write = async move {
         let (mut pace, mut bytes) = (Pace::after(UNPACED_BYTES), 0);

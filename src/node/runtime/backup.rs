@@ -30,7 +30,7 @@ use crate::files::{Content, Storage};
 use crate::store::DataFolder;
 use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Media, Progress, RestoreError, SUBFOLDER,
-    StoreError, disk_bytes, restore_rows, write_backup_with_files,
+    ShortOfSpace, StoreError, disk_bytes, restore_rows, write_backup_with_files,
 };
 use crate::streamed::Streamed;
 use gaggle_base::limits;
@@ -98,6 +98,10 @@ impl BackupError {
 
     pub(super) fn create(place: &HostPlace, path: &Path, error: CreateError) -> Self {
         match error {
+            CreateError::Io(error) if error.get_ref().is_some_and(|cause| cause.is::<ShortOfSpace>()) => Self::machine(
+                format!("{}: {error}", place.folder().display()),
+                "free space on that disk, check `store.max_size`, or use a faster destination",
+            ),
             CreateError::Io(error) => Self::io(path, &error),
             CreateError::Store(error) => Self::store(place, &error),
             CreateError::Unfinished => {
@@ -110,7 +114,7 @@ impl BackupError {
     /// An invalid backup may be a faithful copy of a store that has lost rows. This reports the store's damage in that case.
     pub(super) fn or_damage(self, place: &HostPlace, store: &LmdbStore) -> Self {
         let found = if self.blame == Blame::Interrupted { None } else { store.verify().err() };
-        found.map_or(self, |found| Self::store(place, &found))
+        found.filter(|found| !matches!(found, StoreError::Full(_))).map_or(self, |found| Self::store(place, &found))
     }
 
     pub(super) fn io(path: &Path, error: &io::Error) -> Self {

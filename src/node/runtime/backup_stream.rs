@@ -1,7 +1,7 @@
-//! Streams a backup without media files, and verifies it on its way, so that it needs no space on this machine.
+//! Streams a backup without media files, and verifies it on its way.
 
 use std::io::{self, BufReader, BufWriter, ErrorKind, PipeReader, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use tokio_util::sync::CancellationToken;
 
@@ -9,9 +9,8 @@ use super::backup::{BUFFER_BYTES, BackupError, BackupSummary, MediaSource, open_
 use super::place::HostPlace;
 use super::settings;
 use crate::files::Content;
-use crate::store::{BackupReader, CreateError, DataFolder, LmdbStore, Media, disk_bytes, write_backup_with_files};
+use crate::store::{BackupReader, CreateError, DataFolder, LmdbStore, Media, write_backup_with_files};
 use gaggle_base::id::VersionVector;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::replica::position::Position;
@@ -68,8 +67,7 @@ impl RowsSource {
         let (folder, mut needed, mut failure, mut written) = (place.folder(), Vec::new(), None, Ok(()));
         let verified = std::thread::scope(|scope| {
             scope.spawn(|| {
-                let pipe =
-                    BufWriter::with_capacity(BUFFER_BYTES, WhileSpaceLasts { out: pipe, folder: place.folder() });
+                let pipe = BufWriter::with_capacity(BUFFER_BYTES, pipe);
                 let (media, is_cancelled) = (Media::List(&mut needed), || cancel.is_cancelled());
                 written =
                     write_backup_with_files(store, (&place.identity(), made), pipe, media, &is_cancelled).map(drop);
@@ -105,25 +103,5 @@ impl Read for Tee<'_> {
         let count = self.input.read(buffer)?;
         self.out.write_all(&buffer[..count]).map_err(|error| self.failure.insert(error).kind())?;
         Ok(count)
-    }
-}
-
-/// Ends the backup before the host would reject posts. While the rows are read, commits reuse no pages, so the store grows.
-struct WhileSpaceLasts<W> {
-    out: W,
-    folder: PathBuf,
-}
-
-impl<W: Write> Write for WhileSpaceLasts<W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let (free, size) = disk_bytes(&self.folder)?;
-        if free < limits::disk_low_bytes(size).min(2 * limits::DISK_RESERVE) {
-            return Err(io::Error::new(ErrorKind::StorageFull, "the disk is nearly full"));
-        }
-        self.out.write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.out.flush()
     }
 }

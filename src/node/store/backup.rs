@@ -19,13 +19,14 @@ mod error;
 mod files;
 
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
 use super::interface::{Store, StoreError};
 use super::lmdb::{FORMAT, LmdbStore, StoreIdentity};
+use super::spool;
 pub use error::{CreateError, InvalidBackup, RestoreError};
 pub(crate) use files::Media;
 use files::{FILE, FileChecker, MISSING, VisitFile};
@@ -178,7 +179,7 @@ impl<W: Write> Writer<W> {
     }
 
     /// Writes a table without its derived rows. It seeks past those, because they take a fifth of the store.
-    fn table(&mut self, rows: &dyn Rows, table: Table, is_cancelled: &dyn Fn() -> bool) -> Result<(), CreateError> {
+    fn table(&mut self, rows: &dyn Rows, table: Table) -> io::Result<()> {
         let (mut next, mut result) = (Some(Vec::new()), Ok(()));
         while let Some(from) = next.take() {
             rows.ascend(table, &from, &[], &mut |key, value| {
@@ -186,15 +187,20 @@ impl<W: Write> Writer<W> {
                     next = first.checked_add(1).map(|after| vec![after]);
                     return Walk::Stop;
                 }
-                if is_cancelled() {
-                    result = Err(CreateError::Cancelled);
-                } else if !search_index::has_row(table, key) {
-                    result = self.row(table, key, value).map_err(CreateError::Io);
+                if !search_index::has_row(table, key) {
+                    result = self.row(table, key, value);
                 }
                 if result.is_ok() { Walk::On } else { Walk::Stop }
             });
         }
         result
+    }
+
+    /// Continues the same backup in another output.
+    fn switch_to<O>(mut self, out: O) -> io::Result<Writer<O>> {
+        self.flush()?;
+        self.out.flush()?;
+        Ok(Writer { out, sum: self.sum, chunk: self.chunk, table: self.table, rows: self.rows })
     }
 
     fn end(mut self) -> io::Result<W> {
@@ -221,53 +227,57 @@ pub fn write_backup<W: Write>(
 pub(crate) fn write_backup_with_files<W: Write>(
     store: &dyn Store,
     (identity, made): (&StoreIdentity, Wall),
-    out: W,
-    mut media: Media<'_>,
+    mut out: W,
+    media: Media<'_>,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<W, CreateError> {
-    let (mut out, mut needed) = (Some(out), BTreeMap::new());
-    let mut result = Err(CreateError::Cancelled);
-    store.read(&mut |rows| {
-        let Some(out) = out.take() else { return };
-        result = (|| {
-            let store_state = commit::store_state(rows);
-            if store_state.snapshot.is_some() {
-                return Err(CreateError::Unfinished);
-            }
-            if missing_entries(rows) > 0 {
-                return Err(
-                    StoreError::Damaged("entries are missing from the log: run `gaggle doctor`".to_owned()).into()
-                );
-            }
-            let head = BackupHead::of(identity, made, &store_state);
-            match &mut media {
-                Media::Omit => {}
-                Media::Include(_) => needed = uploads::needed(rows, &[], made),
-                Media::List(list) => list.extend(
-                    uploads::needed(rows, &[], made)
-                        .into_iter()
-                        .map(|(hash, file)| Content { hash, bytes: file.bytes }),
-                ),
-            }
-            let mut writer = Writer::begin(out, &head, if needed.is_empty() { VERSION_ROWS_ONLY } else { VERSION })?;
-            for table in Table::ALL {
-                writer.table(rows, table, is_cancelled)?;
-            }
-            Ok(writer)
-        })();
-    })?;
+    let check_cancelled = || if is_cancelled() { Err(CreateError::Cancelled) } else { Ok(()) };
+    let has_files = matches!(media, Media::Include(_));
+    let needs_files = !matches!(media, Media::Omit);
+    let write_rows = |rows: &dyn Rows, spool: &mut dyn Write| {
+        let head = BackupHead::of(identity, made, &whole_state(rows)?);
+        let needed = if needs_files { uploads::needed(rows, &[], made) } else { BTreeMap::new() };
+        let version = if has_files && !needed.is_empty() { VERSION } else { VERSION_ROWS_ONLY };
+        let mut writer =
+            Writer::begin(BufWriter::with_capacity(2 * limits::BACKUP_CHUNK_BYTES, spool), &head, version)?;
+        for table in Table::ALL {
+            writer.table(rows, table)?;
+        }
+        Ok((writer.switch_to(io::sink())?, needed))
+    };
+    let read = |spool: &mut dyn Write| {
+        let mut result = Err(CreateError::Cancelled);
+        store.read(&mut |rows| result = write_rows(rows, spool))?;
+        result
+    };
+    let (writer, needed) =
+        spool::run(store.lease(), read, |bytes| check_cancelled().and_then(|()| Ok(out.write_all(bytes)?)))?;
+
     // The end is written last: the store reports damaged rows only when the read transaction has ended.
-    let mut writer = result?;
-    writer.flush()?;
-    if let Media::Include(open) = media {
-        for (hash, file) in needed {
-            if is_cancelled() {
-                return Err(CreateError::Cancelled);
+    let mut writer = writer.switch_to(out)?;
+    match media {
+        Media::Omit => {}
+        Media::List(list) => list.extend(needed.into_iter().map(|(hash, file)| Content { hash, bytes: file.bytes })),
+        Media::Include(open) => {
+            for (hash, file) in needed {
+                check_cancelled()?;
+                files::frames(hash, open(hash, file.bytes)?.as_ref(), |body| writer.frame(body))?;
             }
-            files::frames(hash, open(hash, file.bytes)?.as_ref(), |body| writer.frame(body))?;
         }
     }
     Ok(writer.end()?)
+}
+
+/// The state of a store, unless nobody could restore a backup of it.
+fn whole_state(rows: &dyn Rows) -> Result<StoreState, CreateError> {
+    let state = commit::store_state(rows);
+    if state.snapshot.is_some() {
+        return Err(CreateError::Unfinished);
+    }
+    if missing_entries(rows) > 0 {
+        return Err(StoreError::Damaged("entries are missing from the log: run `gaggle doctor`".to_owned()).into());
+    }
+    Ok(state)
 }
 
 /// Gets the table, key and value of each row.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::lease::Lease;
 use gaggle_base::id::Epoch;
 use gaggle_base::time::Wall;
 use gaggle_engine::service::commit::{Committed, Fenced, StoreState, Write, WriteId, WriterMark};
@@ -67,6 +68,12 @@ pub trait Store: Send + Sync + 'static {
 
     /// Runs a short read transaction.
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError>;
+
+    /// Announces a long read transaction, which must end when the result is revoked.
+    #[doc(hidden)]
+    fn lease(&self) -> Lease {
+        Lease::default()
+    }
 
     /// Releases what dead processes still hold: a dead reader keeps freed pages from being used again.
     fn clear_dead_readers(&self);

@@ -11,9 +11,11 @@ mod backup;
 mod damage;
 mod early;
 mod interface;
+mod lease;
 mod lmdb;
 mod memory;
 mod scrub;
+mod spool;
 #[cfg(test)]
 mod suite;
 
@@ -23,6 +25,7 @@ pub use backup::{
 pub(crate) use backup::{Media, write_backup_with_files};
 pub(crate) use damage::{DONORS, Damage, DataFolder, SUBFOLDER, SetAside, StoreId};
 pub use interface::{OpenError, Store, StoreError, disk_bytes};
+pub(crate) use lease::{LEASE_POLL, ShortOfSpace};
 pub(crate) use lmdb::{Draft, OpenFailure, Packing, carve, carve_requests, on_crash};
 pub use lmdb::{LmdbStore, StoreIdentity};
 pub use memory::MemoryStore;

@@ -6,6 +6,7 @@ mod cloning;
 mod damage;
 mod early;
 mod formats;
+mod long_reads;
 mod on_disk;
 mod packed;
 mod paging;

@@ -39,7 +39,7 @@ pub(super) const KEEP: &str = "backup.keep";
 const LOCK: &str = "backup.lock";
 /// The folder there for temporary files.
 const SCRATCH: &str = "backup.tmp";
-/// How much larger than the store, which compresses them, the rows may be. It matters only beyond 50 GB in a bucket.
+/// How much larger than the store, which compresses them, the rows may be. It matters only beyond 5 GB in a bucket.
 const EXPANSION_MAX: u64 = 8;
 
 /// The backups of one host. Only one process of the host has a job at a time. All calls block.

@@ -14,6 +14,8 @@ use ring::{digest, hmac};
 use url::form_urlencoded;
 
 const SKEW_SECONDS_MAX: u64 = 15 * 60;
+/// The size of every part of an upload but the last.
+const PART_BYTES_MIN: usize = 5 << 20;
 
 /// Serves `/bucket` in `us-east-1` to the key `id` with the secret `right`. The first `failures` uploads get 503.
 pub fn bucket(failures: usize) -> axum::Router {
@@ -24,11 +26,14 @@ pub fn bucket(failures: usize) -> axum::Router {
 pub fn serve(bucket: Arc<Mutex<Bucket>>) -> axum::Router {
     axum::Router::new()
         .fallback(move |head: Parts, body: Bytes| std::future::ready(bucket.lock().unwrap().respond(&head, body)))
+        .layer(axum::extract::DefaultBodyLimit::disable())
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct Bucket {
     pub objects: BTreeMap<String, Bytes>,
+    /// The parts of unfinished uploads, by key and number.
+    parts: BTreeMap<String, BTreeMap<u32, Bytes>>,
     uploads: usize,
     failures: usize,
 }
@@ -42,21 +47,44 @@ impl Bucket {
             return (StatusCode::FORBIDDEN, format!("<Error><Code>{code}</Code></Error>")).into_response();
         }
         self.uploads += usize::from(method == Method::PUT);
-        let prefix = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()).find(|pair| pair.0 == "prefix");
-        match (method.as_str(), prefix) {
+        let query = BTreeMap::from_iter(form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()));
+        match (method.as_str(), query.get("prefix")) {
             ("PUT", _) if header(head, "content-md5") != BASE64.encode(&Md5::digest(&body)) => {
                 StatusCode::BAD_REQUEST.into_response()
             }
             ("PUT", _) if self.uploads <= self.failures => StatusCode::SERVICE_UNAVAILABLE.into_response(),
+            ("POST", _) if query.contains_key("uploads") => {
+                self.parts.insert(key, BTreeMap::new());
+                "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>".into_response()
+            }
+            _ if query.contains_key("uploadId") && !self.parts.contains_key(&key) => {
+                StatusCode::NOT_FOUND.into_response()
+            }
+            ("PUT", _) if query.contains_key("uploadId") => {
+                self.parts.entry(key).or_default().insert(query["partNumber"].parse().unwrap(), body);
+                meta.into_response()
+            }
+            ("POST", _) if query.contains_key("uploadId") => {
+                let parts = Vec::from_iter(self.parts.remove(&key).unwrap().into_values());
+                if parts.iter().rev().skip(1).any(|part| part.len() < PART_BYTES_MIN) {
+                    return (StatusCode::BAD_REQUEST, "<Error><Code>EntityTooSmall</Code></Error>").into_response();
+                }
+                self.objects.insert(key, parts.concat().into());
+                "<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>".into_response()
+            }
+            ("DELETE", _) if query.contains_key("uploadId") => {
+                self.parts.remove(&key);
+                StatusCode::NO_CONTENT.into_response()
+            }
             ("PUT", _) => {
                 self.objects.insert(key, body);
                 meta.into_response()
             }
             ("DELETE", _) => self.objects.remove(&key).map(drop).ok_or(StatusCode::NOT_FOUND).into_response(),
             (_, None) => (meta, self.objects.get(&key).cloned().ok_or(StatusCode::NOT_FOUND)).into_response(),
-            (_, Some((_, prefix))) => {
+            (_, Some(prefix)) => {
                 let time = "<LastModified>2026-01-01T00:00:00Z</LastModified>";
-                let found = self.objects.iter().filter(|(key, _)| key.starts_with(&*prefix));
+                let found = self.objects.iter().filter(|(key, _)| key.starts_with(&**prefix));
                 let rows = found.map(|(key, body)| {
                     format!("<Contents><Key>{key}</Key><Size>{}</Size>{time}</Contents>", body.len())
                 });

@@ -37,6 +37,9 @@ use http::{NO_RESPONSE, Patience};
 /// Larger files are uploaded in parts, of which one is in memory at a time. S3 allows none smaller, and no more.
 const PART_BYTES: u64 = 5 << 20;
 const PARTS_MAX: u64 = 10_000;
+/// Some providers allow only so many. An upload keeps to that while its parts need not be larger than this.
+const PORTABLE_PARTS_MAX: u64 = 1_000;
+const PORTABLE_PART_BYTES_MAX: u64 = 64 << 20;
 /// After a listing has failed, requests fail at once for this long, so that they do not queue behind a dead store.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
 /// The characters of a failure's reason that are reported.
@@ -73,6 +76,11 @@ fn reason(mut error: &dyn Error) -> String {
     let (start, xml) = text.split_once('<').unwrap_or((&text, ""));
     let code = xml.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
     start.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect()
+}
+
+/// The size of the parts of an upload.
+fn part_bytes(total: u64) -> u64 {
+    total.div_ceil(PORTABLE_PARTS_MAX).clamp(PART_BYTES, PORTABLE_PART_BYTES_MAX).max(total.div_ceil(PARTS_MAX))
 }
 
 impl Bucket {
@@ -140,7 +148,7 @@ impl Bucket {
 
     async fn put_key(&self, key: Key, file: &Arc<File>, content: Content) -> Result<(), FileError> {
         let client = self.client()?;
-        let mut parts = Chunks::new(file, content, PART_BYTES.max(content.bytes.div_ceil(PARTS_MAX)));
+        let mut parts = Chunks::new(file, content, part_bytes(content.bytes));
         if content.bytes <= PART_BYTES {
             let whole = parts.next().await?.unwrap_or_default();
             return self.step(client.put(&key, whole.into())).await.map(drop);

@@ -10,7 +10,7 @@ use object_store::path::Path as Key;
 use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt};
 
 use super::http::Patience;
-use super::{Bucket, PART_BYTES, PARTS_MAX};
+use super::{Bucket, part_bytes};
 use crate::files::error::FileError;
 use crate::files::transfer::block_on_transfer_thread;
 use gaggle_base::convert::to_usize;
@@ -56,7 +56,7 @@ impl Objects {
 
     /// Begins an object of up to this size. The size must be known, because some stores need parts of equal length.
     pub fn create(&self, key: &str, bytes_max: u64) -> Upload {
-        let ((bucket, key), part_bytes) = (self.at(key), to_usize(PART_BYTES.max(bytes_max.div_ceil(PARTS_MAX))));
+        let ((bucket, key), part_bytes) = (self.at(key), to_usize(part_bytes(bytes_max)));
         Upload { bucket, key, part_bytes, part: Vec::new(), multipart: None }
     }
 
@@ -150,5 +150,14 @@ impl Drop for Upload {
         let (bucket, Some(mut multipart)) = (Arc::clone(&self.bucket), self.multipart.take()) else { return };
         // If this fails too, the parts stay until the bucket's lifecycle rule removes them.
         let _ = block_on_transfer_thread(async move { bucket.step(multipart.abort()).await });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_object_of_up_to_67_gb_has_at_most_a_thousand_parts() {
+        let parts = |gigabytes: u64| (gigabytes * 1_000_000_000).div_ceil(super::part_bytes(gigabytes * 1_000_000_000));
+        assert_eq!([1, 6, 67, 68, 2_000].map(parts), [191, 1_000, 1_000, 1_014, 10_000]);
     }
 }

@@ -4,9 +4,9 @@
 
 use std::cmp::Ordering;
 use std::error::Error;
-use std::fs::{self, File};
+use std::fs::{self, DirBuilder, File};
 use std::ops::Bound;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use heed::{PutFlags, RoTxn};
@@ -31,8 +31,6 @@ use gaggle_engine::wire::files::{CloneHead, ClonePart};
 const PART_BYTES: usize = 128 << 10;
 /// The bytes of one transaction of the copy, which are in memory twice.
 const BATCH_BYTES: usize = 8 << 20;
-/// The free space that a copy leaves. A store that has run short accepts writes again with so much.
-const SPARE_BYTES: u64 = 2 * limits::DISK_RESERVE;
 
 /// The failure of a copy is only reported, because it leaves every store as it was.
 pub(crate) type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
@@ -54,7 +52,7 @@ pub(crate) struct Original<'s> {
 }
 
 impl LmdbStore {
-    /// Begins to read a copy.
+    /// Begins to read a copy. While others may write, the caller needs a [lease](Store::lease).
     pub(crate) fn original(&self) -> Result<Original<'_>> {
         let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
@@ -77,22 +75,12 @@ impl LmdbStore {
         }
         if snapshot.is_some() || !unheld.is_empty() { Err("it is being filled itself".into()) } else { Ok(()) }
     }
-
-    /// Fails if the file has grown beyond `size`, and cannot grow much further. While a read transaction is open, commits
-    /// reuse no pages, so a long reader must end before the host has to reject posts.
-    fn check_growth(&self, size: u64) -> Result<()> {
-        let bytes = self.files.check()?;
-        if bytes > size && disk_bytes(self.files.folder())?.0.min(self.limit().saturating_sub(bytes)) < SPARE_BYTES {
-            return Err("the store grows while it is read, and is running out of space".into());
-        }
-        Ok(())
-    }
 }
 
 impl Original<'_> {
     /// Reads all databases. It fails if a damaged page hides rows, which salvage could then no longer find.
     pub(crate) fn each_part(self, mut visit: impl FnMut(ClonePart) -> Result<()>) -> Result<()> {
-        let (Self { store, txn, .. }, size) = (&self, self.store.files.check()?);
+        let Self { store, txn, .. } = &self;
         for (database, db) in (0..).zip(store.dbs.all()) {
             let empty = || ClonePart { database, rows: 0, bytes: Vec::new() };
             let (mut part, mut left) = (empty(), db.len(txn)?);
@@ -109,7 +97,6 @@ impl Original<'_> {
                 postcard::to_io(&(Bytes::new(key), Bytes::new(value)), &mut part.bytes)?;
                 (part.rows, left) = (part.rows + 1, left.checked_sub(1).ok_or("it has more rows than it counts")?);
                 if part.bytes.len() >= PART_BYTES || left == 0 {
-                    store.check_growth(size)?;
                     visit(std::mem::replace(&mut part, empty()))?;
                 }
             }
@@ -135,6 +122,8 @@ pub(crate) struct Draft {
 struct DraftPlace {
     data: DataFolder,
     own: PathBuf,
+    /// The free space that the draft must leave.
+    spare_bytes: u64,
 }
 
 impl Drop for DraftPlace {
@@ -146,10 +135,18 @@ impl Drop for DraftPlace {
 
 impl DraftPlace {
     fn check_space(&self, bytes: u64) -> Result<()> {
-        match (bytes + SPARE_BYTES).saturating_sub(disk_bytes(&self.data.0)?.0) {
+        match (bytes + self.spare_bytes).saturating_sub(disk_bytes(&self.data.0)?.0) {
             0 => Ok(()),
             lacking => Err(format!("the disk lacks {} MB for the copy", lacking.div_ceil(1_000_000)).into()),
         }
+    }
+
+    /// Fails before any work is done if the file system cannot exchange folders, like ZFS before 2.2.
+    fn check_exchange(&self) -> Result<()> {
+        let [one, other] = [SUBFOLDER, "probe"].map(|name| self.own.join(name));
+        [&one, &other].into_iter().try_for_each(|path| DirBuilder::new().recursive(true).mode(0o700).create(path))?;
+        let exchanged = renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE);
+        Ok(exchanged.map_err(|error| format!("the file system cannot exchange two folders: {error}"))?)
     }
 
     /// One atomic rename, so after a crash the host has either store, whole.
@@ -162,12 +159,25 @@ impl DraftPlace {
 impl Draft {
     /// Creates an empty draft in `own`, which nobody else may be using.
     pub(crate) fn create(data: &DataFolder, own: PathBuf, identity: &StoreIdentity, head: &CloneHead) -> Result<Self> {
+        // A store that has run short accepts writes again with so much.
+        Self::leaving(2 * limits::DISK_RESERVE, data, own, identity, head)
+    }
+
+    /// Like [`Self::create`], with a choice of the space that must stay free.
+    pub(super) fn leaving(
+        spare_bytes: u64,
+        data: &DataFolder,
+        own: PathBuf,
+        identity: &StoreIdentity,
+        head: &CloneHead,
+    ) -> Result<Self> {
         let _ = fs::remove_dir_all(&own);
-        let (place, present) = (DraftPlace { data: data.clone(), own }, data.store().symlink_metadata()?);
+        let (place, present) = (DraftPlace { data: data.clone(), own, spare_bytes }, data.store().symlink_metadata()?);
         if !present.is_dir() || present.dev() != data.0.metadata()?.dev() {
             return Err("the store's folder is a link or a mount point".into());
         }
         place.check_space(head.bytes)?;
+        place.check_exchange()?;
         let store = open(&place.own, identity, IfMissing::Create)?;
         let mut txn = store.env.write_txn()?;
         store.dbs.identity.clear(&mut txn)?;

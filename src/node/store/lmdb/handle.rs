@@ -20,15 +20,14 @@ use super::tables::{Dbs, KEY_FORMAT};
 use super::trap::InStore;
 use crate::store::damage::{self, Damage, DataFolder};
 use crate::store::interface::{Store, StoreError, disk_bytes};
+use crate::store::lease::{self, Lease, Space};
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_engine::replica::log::missing_entries;
-use gaggle_engine::service::DigestSum;
 use gaggle_engine::service::commit::{
     self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
 };
-use gaggle_engine::service::rows::{Rows, RowsMut, Table, Walk};
+use gaggle_engine::service::rows::{Rows, RowsMut, Table};
 
 /// So often the journal may begin anew while somebody begins to read. This takes many commits each time, so more often it is
 /// damaged.
@@ -52,6 +51,8 @@ pub struct LmdbStore {
     is_unusable: AtomicBool,
     /// The size of the store when dead readers were last cleared.
     cleared_at: AtomicU64,
+    /// By how much the file has grown in the last transaction that has grown it.
+    last_growth: AtomicU64,
     /// The configured size limit in bytes.
     limit: u64,
     /// The reads that have asked for the reader lock, and those that have passed it.
@@ -75,23 +76,6 @@ impl LmdbStore {
         DataFolder(folder.to_owned()).finding().is_some()
     }
 
-    /// Reads all rows, and counts them. Their checksums do not show that one is missing: the digest does.
-    pub fn verify(&self) -> Result<u64, StoreError> {
-        let (mut count, mut is_whole) = (0, false);
-        self.read(&mut |rows| {
-            let mut sum = DigestSum::default();
-            for table in Table::ALL {
-                rows.ascend(table, &[], &[], &mut |key, value| {
-                    count += 1;
-                    sum.add(table, key, value);
-                    Walk::On
-                });
-            }
-            is_whole = sum.digest() == commit::store_state(rows).digest && missing_entries(rows) == 0;
-        })?;
-        if is_whole { Ok(count) } else { Err(self.damaged(&Damage::new("rows are missing or outdated"))) }
-    }
-
     pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
         let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
         let (limit, reads) = (options.map as u64, Default::default());
@@ -109,6 +93,7 @@ impl LmdbStore {
             damage,
             is_unusable,
             cleared_at,
+            last_growth: AtomicU64::new(0),
             limit,
             reads,
         }
@@ -317,7 +302,33 @@ impl LmdbStore {
         if self.pager.is_on_disk() {
             self.dbs.fetch_blocks(&txn, newer.keys()).map_err(|error| self.classify(error))?;
         }
-        newer.write(&self.dbs, &mut txn, plain_rows).and_then(|()| txn.commit()).map_err(|error| self.classify(error))
+        let before = self.files.check()?;
+        let number = txn.id() as u64;
+        newer
+            .write(&self.dbs, &mut txn, plain_rows)
+            .and_then(|()| txn.commit())
+            .map_err(|error| self.classify(error))?;
+        let file = self.files.check()?;
+        self.enforce_leases(number, file, file.saturating_sub(before));
+        Ok(())
+    }
+
+    /// Ends the long reads for which there is no space after a transaction.
+    fn enforce_leases(&self, transaction: u64, file: u64, growth: u64) {
+        if growth > 0 {
+            self.last_growth.store(growth, Ordering::Relaxed);
+        }
+        lease::enforce(self.files.folder(), transaction, || {
+            let last_growth = self.last_growth.load(Ordering::Relaxed);
+            Some(Space {
+                file,
+                taken: self.taken().ok()?,
+                free: self.free_bytes()?,
+                limit: self.limit(),
+                growth,
+                last_growth,
+            })
+        });
     }
 
     /// The size from which a table is packed, once the cluster version allows that. One that cannot be read counts as 0.
@@ -389,7 +400,7 @@ impl LmdbStore {
     }
 
     /// The error for damage that leaves the rest of the store usable.
-    fn damaged(&self, damage: &Damage) -> StoreError {
+    pub(super) fn damaged(&self, damage: &Damage) -> StoreError {
         self.note(damage);
         self.damage.get_or_init(|| damage.clone());
         StoreError::Damaged(damage.to_string())
@@ -551,6 +562,11 @@ impl Store for LmdbStore {
 
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError> {
         self.read_view(|view| reader(view))
+    }
+
+    fn lease(&self) -> Lease {
+        let _in_store = InStore::enter();
+        Lease::take(self.files.folder(), self.env.info().last_txn_id as u64)
     }
 
     fn clear_dead_readers(&self) {

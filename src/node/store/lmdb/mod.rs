@@ -25,6 +25,7 @@ mod tables;
 #[cfg(test)]
 mod testing;
 mod trap;
+mod verify;
 
 pub(crate) use carve::{carve, carve_requests};
 pub(crate) use copy::Draft;

@@ -55,7 +55,8 @@ fn replace(folder: &Path, identity: &StoreIdentity, taken_max: u64) -> Result<()
         return Ok(());
     }
     let original = old.original()?;
-    let mut new = Draft::create(&DataFolder(folder.to_owned()), draft.clone(), identity, &original.head)?;
+    // It may use the reserve, because nobody writes meanwhile, and a full disk is when it is needed most.
+    let mut new = Draft::leaving(0, &DataFolder(folder.to_owned()), draft.clone(), identity, &original.head)?;
     tracing::info!("shrinking the store to {} MB", taken / 1_000_000);
     original.each_part(|part| new.append(part))?;
     Scrub::load(&folder.join(SUBFOLDER)).save(&draft.join(SUBFOLDER))?;
