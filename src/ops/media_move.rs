@@ -7,7 +7,7 @@ use futures_util::{StreamExt, stream};
 use crate::error::Error;
 use crate::reporter::Reporter;
 use crate::topology_file::TopologyFile;
-use gaggle_node::files::{FileError, Storage};
+use gaggle_node::files::FileError;
 use gaggle_node::runtime::hosts_here;
 
 /// Files that are moved at once.
@@ -36,10 +36,12 @@ pub async fn move_to_bucket(file: &TopologyFile, reporter: &dyn Reporter) -> Res
     let failed = |error: io::Error| Error::failed(error).hint("no file is lost: fix that, then run this again");
     let mut moved = Moved::default();
     for host in hosts {
-        let storage = &Storage::new(&file.topology, &file.base(), host, Some(bucket));
+        let storage = &file.place(host).storage(Some(bucket));
+        // The files of a store that cannot be read are moved too, and merely stay until they are known.
+        let known = &file.place(host).known_files().unwrap_or_default();
         for shard in 0..=u8::MAX {
             let moves = stream::iter(storage.disk.list(shard).map_err(failed)?)
-                .map(|(hash, listed)| async move { (hash, listed, storage.move_to_bucket(hash, listed).await) });
+                .map(|(hash, listed)| async move { (hash, listed, storage.move_to_bucket(hash, listed, known).await) });
             let mut moves = moves.buffer_unordered(IN_FLIGHT_MAX);
             while let Some((hash, listed, result)) = moves.next().await {
                 match result {

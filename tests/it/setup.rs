@@ -42,8 +42,13 @@ impl Machine {
     }
 
     async fn gaggle(&self, words: &str) -> Ended {
-        let mut command = Command::new(binary());
-        command.args(words.split(' ')).arg("--json").current_dir(self.home.path());
+        self.gaggle_under(&[], words).await
+    }
+
+    async fn gaggle_under(&self, wrapper: &[String], words: &str) -> Ended {
+        let mut program = wrapper.iter().map(String::as_str).chain([binary()]);
+        let mut command = Command::new(program.next().unwrap());
+        command.args(program).args(words.split(' ')).arg("--json").current_dir(self.home.path());
         run(command.env("GAGGLE_HOME", self.home.path()).env_remove("GAGGLE_TOPOLOGY").env_remove("GAGGLE_AS"), "")
             .await
     }

@@ -161,7 +161,7 @@ impl Draft {
 /// The media folder of a host. It is created when it is first needed.
 #[derive(Debug, Clone)]
 pub struct Disk {
-    root: PathBuf,
+    pub(super) root: PathBuf,
 }
 
 impl Disk {
@@ -233,7 +233,7 @@ impl Disk {
 
     /// Moves a temporary file with this hash into place, durably. It replaces an older copy, whose grace period so begins
     /// again. Returns the open file.
-    pub fn install(&self, temporary: &Path, hash: FileHash) -> io::Result<File> {
+    pub(super) fn install(&self, temporary: &Path, hash: FileHash) -> io::Result<File> {
         let (file, path) = (File::open(temporary)?, self.path(hash));
         file.set_modified(system_now())?;
         file.sync_all()?;

@@ -4,6 +4,9 @@
 //! ledger, those would look like the pictures of a week that a rollback has lost. It lies beside the store, so it is rolled
 //! back too. Losing a record only keeps a file, so nothing is synced.
 //!
+//! The media folder has a second list in the same format, the *arrivals*, which is not rolled back with the store. It says
+//! when each copy was stored. The date of the file cannot say that, because `cp -r` changes it.
+//!
 //! A record has the first eight bytes of a hash and a time, both big-endian.
 
 use std::collections::BTreeSet;
@@ -13,6 +16,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::disk::Disk;
 use super::plan::{KnownFiles, LEDGER_RENEWAL};
 use crate::store::DataFolder;
 use gaggle_base::time::{Wall, micros};
@@ -55,6 +59,11 @@ fn lock(file: &File) -> io::Result<()> {
 impl Ledger {
     pub(super) fn new(host_folder: &Path) -> Self {
         Self(DataFolder(host_folder.to_owned()).note("media-ledger"))
+    }
+
+    /// The arrivals of a media folder.
+    pub(super) fn arrivals(disk: &Disk) -> Self {
+        Self(disk.root.join("arrivals"))
     }
 
     /// Runs `work` on the locked file. A full disk must stop neither uploads to a bucket nor deletions, so a failure counts

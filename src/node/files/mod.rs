@@ -11,6 +11,7 @@
 //! | [`handle`] | what a gateway uses: store with copies, open with fetch on a miss |
 //! | [`maintenance`], [`report`] | repair, collection, eviction and the scrub, and what `status` shows of them |
 //! | [`ledger`], [`evidence`] | which files belong to this store's history, and whether another store has used the bucket |
+//! | [`last_copy`] | whether the removal of a host would lose a file |
 //! | [`events`], [`gossip`] | the cluster's history, which is also kept in files and uses the same protocol |
 //! | [`suspicion`] | the signs that the store is not the site's newest, and the events that accept them |
 //!
@@ -26,6 +27,7 @@ mod gossip;
 mod handle;
 pub(crate) mod handover;
 pub mod http_client;
+pub mod last_copy;
 mod ledger;
 mod maintenance;
 mod peers;

@@ -82,6 +82,11 @@ impl Peer {
         })
     }
 
+    /// Whether the host can send a file. The transfer is abandoned as it begins.
+    pub(super) async fn has(&self, content: Content) -> io::Result<bool> {
+        Ok(self.call(&FileRequest::Get(content)).await? == FileResponse::Found)
+    }
+
     /// The proposed files to whose deletion the host consents.
     pub(super) async fn consent(&self, proposal: &Proposal) -> io::Result<Consent> {
         let response = self.call(&FileRequest::Collect(proposal.clone())).await?;

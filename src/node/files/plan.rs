@@ -63,12 +63,6 @@ impl KnownFiles {
     }
 }
 
-/// Whether a copy belongs to a history that knows its file until some time. A later one may be a lost upload of the same
-/// picture.
-fn is_known(stored: Wall, until: Wall) -> bool {
-    stored.0 <= until.0.saturating_add(micros(limits::TRIM_SKEW_MAX))
-}
-
 /// A file on this host's disk, or its newest object in a bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Listed {
@@ -118,6 +112,8 @@ pub(crate) struct Survey {
     pub(crate) unknown: BTreeMap<FileHash, Wall>,
     /// The host's ledger, as it was before the survey.
     pub(crate) ledger: KnownFiles,
+    /// When the copies on a disk were stored, as far as that is recorded. An object has that time in its key.
+    pub(crate) arrivals: Option<KnownFiles>,
     /// The records to add to the ledger.
     pub(crate) renewed: KnownFiles,
     /// A number that changes when a file is uploaded, attached or released.
@@ -129,6 +125,13 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
+    /// Whether a copy with this date belongs to a history that knows its file until some time. One that has arrived later may
+    /// be a lost upload of the same picture.
+    fn is_known(&self, hash: FileHash, date: Wall, until: Wall) -> bool {
+        let arrived = self.arrivals.as_ref().map_or(Some(date), |arrivals| arrivals.get(hash));
+        arrived.is_none_or(|arrived| arrived.0 <= until.0.saturating_add(micros(limits::TRIM_SKEW_MAX)))
+    }
+
     /// Adds the comparison of one shard.
     pub(crate) fn add(
         &mut self,
@@ -146,7 +149,7 @@ impl Survey {
         self.unused.extend(unused.map(|(hash, _)| *hash));
         self.usage = needed.values().fold(self.usage, |sum, file| sum.wrapping_add(file.since.0));
         for (hash, file) in listed {
-            let noted = self.ledger.get(*hash).filter(|until| is_known(file.stored, *until));
+            let noted = self.ledger.get(*hash).filter(|until| self.is_known(*hash, file.stored, *until));
             if noted.is_none() && !needed.contains_key(hash) {
                 self.unknown.insert(*hash, file.stored);
             } else if noted.is_none_or(|noted| now.0.saturating_sub(noted.0) >= micros(LEDGER_RENEWAL)) {
@@ -158,7 +161,7 @@ impl Survey {
     /// Applies what a host knows of some files.
     pub(crate) fn explain(&mut self, hashes: &[FileHash], known: &[Option<Wall>]) {
         for (hash, until) in hashes.iter().zip(known) {
-            if self.unknown.get(hash).zip(*until).is_some_and(|(stored, until)| is_known(*stored, until)) {
+            if self.unknown.get(hash).zip(*until).is_some_and(|(stored, until)| self.is_known(*hash, *stored, until)) {
                 self.unknown.remove(hash);
             }
         }

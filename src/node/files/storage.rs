@@ -3,6 +3,7 @@
 //! The cache is a folder of its own, so evicting from it never needs a check. Files that a host stored before it had a
 //! bucket stay on its disk, and are served and collected as before, until they are [moved](Storage::move_to_bucket).
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,10 +15,15 @@ use super::bucket::Bucket;
 use super::disk::{self, Disk};
 use super::error::FileError;
 use super::ledger::Ledger;
-use super::plan::{KnownFiles, Listed};
+use super::plan::{KnownFiles, Listed, Survey};
 use super::transfer::{Fetches, blocking, on_transfer_thread};
+use crate::store::Store;
 use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
 use gaggle_base::topology::{BucketConfig, Topology};
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::social::uploads;
 use gaggle_engine::wire::files::Content;
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_protocol::model::media::files::FileHash;
@@ -39,6 +45,11 @@ impl Storage {
         let (disk, ledger) = (Disk::new(&folder), Ledger::new(&folder));
         let bucket = bucket.map(|config| Arc::new(Bucket::new(config, base, &topology.cluster)));
         Self { cache: disk.cache(), disk, bucket, ledger, downloads: Arc::default() }
+    }
+
+    /// The same storage for a store that is being restored in another folder, and brings its ledger from there.
+    pub(crate) fn for_draft(self, folder: &Path) -> Self {
+        Self { ledger: Ledger::new(folder), ..self }
     }
 
     /// Checks that the bucket, if there is one, accepts the credentials.
@@ -69,11 +80,25 @@ impl Storage {
         }
     }
 
+    /// Records that a file is about to be stored. Every way of storing one begins with this. Blocks.
+    fn enter(&self, hash: FileHash) {
+        let record = KnownFiles::of(hash, disk::now());
+        self.ledger.add(&record);
+        if self.bucket.is_none() {
+            Ledger::arrivals(&self.disk).add(&record);
+        }
+    }
+
+    /// Moves a verified file of a backup onto the disk, even if there is a bucket. Blocks.
+    pub fn restore_to_disk(&self, path: &Path, hash: FileHash) -> io::Result<()> {
+        self.enter(hash);
+        self.disk.install(path, hash).map(drop)
+    }
+
     /// Enters a file in the ledger, and then copies it into the bucket, if there is one.
     pub(super) async fn upload(&self, file: File, content: Content) -> Result<(), FileError> {
-        let ledger = self.ledger.clone();
-        let enter = move || ledger.add(&KnownFiles::of(content.hash, disk::now()));
-        spawn_blocking(enter).await.map_err(io::Error::from)?;
+        let storage = self.clone();
+        spawn_blocking(move || storage.enter(content.hash)).await.map_err(io::Error::from)?;
         let Some(bucket) = self.bucket.clone() else { return Ok(()) };
         on_transfer_thread(async move { bucket.put(&Arc::new(file), content).await.map(drop) }).await?
     }
@@ -143,10 +168,38 @@ impl Storage {
         blocking(move || storage.disk.scrub(hash).and_then(|()| storage.cache.scrub(hash))).await
     }
 
+    /// The files on the disk that the history of a store knows. Blocks.
+    pub(crate) fn known_on_disk(&self, store: &dyn Store) -> io::Result<BTreeSet<FileHash>> {
+        let arrivals = Some(Ledger::arrivals(&self.disk).load(Wall(0)));
+        let mut survey = Survey { arrivals, ledger: self.ledger.load(Wall(0)), ..Survey::default() };
+        let mut known = BTreeSet::new();
+        for shard in 0..=u8::MAX {
+            let listed = self.disk.list(shard)?;
+            let hashes = Vec::from_iter(listed.keys().copied());
+            let now = disk::now();
+            let mut compare = |rows: &dyn Rows| {
+                survey.add(&uploads::needed(rows, &[shard], now), &listed, limits::FILE_GRACE, now);
+                survey.explain(&hashes, &survey.ledger.with_tables(rows, &hashes));
+            };
+            store.read(&mut compare).map_err(io::Error::other)?;
+            known.extend(hashes.into_iter().filter(|hash| !survey.unknown.contains_key(hash)));
+        }
+        Ok(known)
+    }
+
     /// Removes a file from the disk, once the bucket has returned its content. Uploads it first if necessary.
     /// `Unavailable` if neither has an intact copy.
-    pub async fn move_to_bucket(&self, hash: FileHash, listed: Listed) -> Result<(), FileError> {
+    ///
+    /// The ledger learns of the new copy only if the file is among the `known` ones. Moving the pictures of a lost week must
+    /// not make them this store's to delete.
+    pub async fn move_to_bucket(
+        &self,
+        hash: FileHash,
+        listed: Listed,
+        known: &BTreeSet<FileHash>,
+    ) -> Result<(), FileError> {
         let (storage, content) = (self.clone(), Content { hash, bytes: listed.bytes });
+        let is_known = known.contains(&hash);
         let bucket = self.bucket.clone().ok_or(FileError::Unavailable)?;
         on_transfer_thread(async move {
             // A full disk is a reason to move files, so this may use the reserve.
@@ -156,6 +209,9 @@ impl Storage {
                 Some(object) if bucket.get(object, &folder).await?.is_some() => object,
                 Some(_) | None => {
                     let file = storage.disk.open(content)?.ok_or(FileError::Unavailable)?;
+                    if is_known {
+                        storage.enter(hash);
+                    }
                     let object = bucket.put(&Arc::new(file), content).await?;
                     let returned = bucket.get(object, &folder).await?;
                     returned.map(|_| object).ok_or_else(|| FileError::Bucket("it returns other bytes".to_owned()))?

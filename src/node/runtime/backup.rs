@@ -24,9 +24,9 @@ use super::notes::restore_draft;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use super::settings::{self, BucketUse};
+use crate::files::Content;
 use crate::files::EventFolder;
 use crate::files::suspicion::Sign;
-use crate::files::{Content, Storage};
 use crate::store::DataFolder;
 use crate::store::{
     BackupHead, BackupReader, CreateError, InvalidBackup, LmdbStore, Media, Progress, RestoreError, SUBFOLDER,
@@ -188,7 +188,7 @@ pub(super) fn open_host(
             "run this command on the host's machine, as the user that runs its processes",
         )
     })?;
-    let source = MediaSource::new(place, storage(place, bucket), scratch);
+    let source = MediaSource::new(place, place.storage(bucket), scratch);
     Ok((store, source.map_err(|error| BackupError::io(&place.folder(), &error))?))
 }
 
@@ -276,10 +276,6 @@ impl Write for SparingFile<'_> {
     fn flush(&mut self) -> io::Result<()> {
         self.file.flush()
     }
-}
-
-fn storage(place: &HostPlace, bucket: Option<&BucketConfig>) -> Storage {
-    Storage::new(&place.topology, &place.base, place.host, bucket)
 }
 
 fn sync_folder(folder: &Path) -> io::Result<()> {
@@ -388,7 +384,8 @@ fn restore_host(
         RestoreError::Cancelled => BackupError::interrupted(),
     })?;
     if contents.files > 0 {
-        media::restore(&storage(place, bucket), open(path, path)?, cancel).map_err(|error| failed(&error))?;
+        media::restore(&place.storage(bucket).for_draft(draft.path()), open(path, path)?, cancel)
+            .map_err(|error| failed(&error))?;
     }
     if cancel.is_cancelled() {
         return Err(BackupError::interrupted());

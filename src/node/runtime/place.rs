@@ -1,11 +1,17 @@
 //! The location of a host's data on this machine.
 
+use std::collections::BTreeSet;
+use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::files::last_copy::{self, LastCopy};
 use crate::files::suspicion::Suspicion;
+use crate::files::{Peers, Storage};
 use crate::store::{LmdbStore, OpenError, OpenFailure, StoreIdentity};
 use gaggle_base::id::HostId;
-use gaggle_base::topology::Topology;
+use gaggle_base::topology::{BucketConfig, Topology};
+use gaggle_net::Keyring;
+use gaggle_protocol::model::media::files::FileHash;
 
 /// A host and its place on this machine.
 #[derive(Debug, Clone)]
@@ -28,6 +34,34 @@ impl HostPlace {
     #[doc(hidden)]
     pub fn suspicion(&self) -> Suspicion {
         Suspicion::new(&self.folder(), self.host)
+    }
+
+    /// Where the host keeps its media files.
+    #[doc(hidden)]
+    pub fn storage(&self, bucket: Option<&BucketConfig>) -> Storage {
+        Storage::new(&self.topology, &self.base, self.host, bucket)
+    }
+
+    /// The media files on the host's disk that its store's history knows. Blocks.
+    #[doc(hidden)]
+    pub fn known_files(&self) -> io::Result<BTreeSet<FileHash>> {
+        self.storage(None).known_on_disk(&self.open_existing().map_err(io::Error::other)?)
+    }
+
+    /// Whether another host has the last copy of a media file that this host's store needs.
+    #[doc(hidden)]
+    pub async fn last_copy_at(&self, other: HostId, bucket: Option<&BucketConfig>) -> io::Result<LastCopy> {
+        let peers = self.peers().ok_or_else(|| io::Error::other("no private key of this host is readable"))?;
+        last_copy::find(self.open_existing().map_err(io::Error::other)?, self.storage(bucket), peers, other).await
+    }
+
+    /// The other hosts, if this machine has a key for them.
+    pub(super) fn peers(&self) -> Option<Peers> {
+        let certs = self.base.join(&self.topology.certs);
+        let own = self.topology.processes().filter(|process| process.host == self.host);
+        let key = own.map(|process| Keyring::private_key(&certs, process.id)).find(|key| key.exists())?;
+        let others = self.topology.hosts.iter().filter(|host| host.id != self.host).cloned().collect();
+        Some(Peers::new(others, certs, key))
     }
 
     pub(super) fn has_store(&self) -> bool {

@@ -1,5 +1,6 @@
 //! Compares backups with a host's store. One with writes that the cluster lacks makes the store suspect. All calls block.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -43,9 +44,45 @@ pub(super) fn compare(place: &HostPlace, backups: &[Backup], coverage: &Coverage
     Ok(found)
 }
 
-/// Fails if a new backup must not replace the file `old`, because the store is suspect. The newer files beside it are
+/// Whether a new backup may replace an older file.
+#[derive(Debug)]
+pub enum Succession {
+    /// It may. These files, which were saved beside the old one, are replaced with it.
+    Replace(Vec<PathBuf>),
+    /// The old file stays for this reason, and the new backup goes to this path.
+    Beside(String, PathBuf),
+}
+
+/// Decides what becomes of the file `old` when the next backup is made.
+///
+/// An operator restores Thursday's file, and the timer runs on Saturday. Friday's file has writes that the store lacks, so
+/// `Sat.backup` stays, and the new writes go to `Sat.suspect-1.backup`. Next Saturday replaces that one, unless the store has
+/// been rolled back again and lacks its writes too.
+pub fn succession(place: &HostPlace, old: &Path, coverage: &Coverage) -> Result<Succession, Error> {
+    let (reason, unknown) = compare_files(place, old, coverage)?;
+    let extension = old.extension().map(|extension| format!(".{}", extension.display())).unwrap_or_default();
+    let mut beside = (1..u32::MAX).map(|number| old.with_extension(format!("suspect-{number}{extension}")));
+    let own_head = |path: &Path| read_head(path).ok().filter(|head| is_of(place, head));
+    let Some(reason) = reason else {
+        return Ok(Succession::Replace(beside.take_while(|path| own_head(path).is_some()).collect()));
+    };
+    let is_free = |path: &PathBuf| {
+        !path.exists() || own_head(path).is_some_and(|head| !unknown.contains(&head.digest.to_string()))
+    };
+    let reason = format!("{} stays, because {reason}", old.display());
+    match beside.find(is_free).filter(|_| place.suspicion().open(Sign::NoData).is_none()) {
+        Some(path) => Ok(Succession::Beside(reason, path)),
+        None => Err(Error::failed(reason).hint("see `gaggle status`")),
+    }
+}
+
+/// Why `old` must stay, if it must, and the digests of the files with writes that the store lacks. The newer files beside it are
 /// compared too: by their turn, a rolled-back store may have reused their sequence numbers.
-pub fn check_replaceable(place: &HostPlace, old: &Path, coverage: &Coverage) -> Result<(), Error> {
+fn compare_files(
+    place: &HostPlace,
+    old: &Path,
+    coverage: &Coverage,
+) -> Result<(Option<String>, BTreeSet<String>), Error> {
     let (suspicion, files) = (place.suspicion(), files_since(place, old));
     let positions = Vec::from_iter(files.iter().map(|(_, head)| Position::from(&head.vector)));
     let (earlier, mut found) = (suspicion.recorded(Sign::BackupFiles).unwrap_or_default(), Finding::default());
@@ -55,16 +92,19 @@ pub fn check_replaceable(place: &HostPlace, old: &Path, coverage: &Coverage) -> 
             found.text = format!("this store lacks writes that are in backup files such as {}", path.display());
         }
     }
-    let kept =
-        |reason: &str| Error::failed(format!("{} stays, because {reason}", old.display())).hint("see `gaggle status`");
     // A file may be dated in the future, where no acceptance would reach it.
     let is_new = !found.items.is_subset(&earlier.items);
     found.newest = if is_new { disk::now() } else { earlier.newest };
     if is_new && !coverage.unreached(place).is_empty() {
-        return Err(kept(&found.text));
+        return Ok((Some(found.text), found.items));
     }
     suspicion.set(Sign::BackupFiles, (!found.items.is_empty()).then_some(&found)).map_err(store_error)?;
-    suspicion.all_open().first().filter(|_| old.exists()).map_or(Ok(()), |(_, finding)| Err(kept(&finding.text)))
+    let open = suspicion.all_open().into_iter().next().filter(|_| old.exists());
+    Ok((open.map(|(_, finding)| finding.text), found.items))
+}
+
+fn is_of(place: &HostPlace, head: &BackupHead) -> bool {
+    head.host == place.host && head.cluster == place.topology.cluster
 }
 
 /// The host's backups with the folder and extension of `old` that are not older than it.
@@ -74,7 +114,5 @@ fn files_since(place: &HostPlace, old: &Path) -> Vec<(PathBuf, BackupHead)> {
     let paths = paths.map(|file| old.with_file_name(file.file_name()));
     let heads = paths.filter(|path| path.extension() == old.extension() && path.is_file());
     let heads = heads.filter_map(|path| read_head(&path).ok().map(|head| (path, head)));
-    heads
-        .filter(|(_, head)| head.made >= since && head.host == place.host && head.cluster == place.topology.cluster)
-        .collect()
+    heads.filter(|(_, head)| head.made >= since && is_of(place, head)).collect()
 }

@@ -37,6 +37,6 @@ pub use destination::Destination;
 pub use fetch::{Fetched, OnDamagedMedia, Source};
 pub(crate) use format::Inventory;
 pub use format::{Backup, BackupId, Manifest};
-pub use history::{check_replaceable, compare_series};
+pub use history::{Succession, compare_series, succession};
 pub(crate) use keys::Encryption;
 pub use keys::Identities;

@@ -15,6 +15,7 @@ use gaggle_base::time::Wall;
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions, ErrorCode, HostStatus};
 use gaggle_engine::hosts::{Grant, Member, Membership, Removal, Roster};
+use gaggle_node::files::last_copy::LastCopy;
 
 /// How long a removal waits for the other hosts to serve and to catch up.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(10);
@@ -180,7 +181,7 @@ impl<'a> Hosts<'a> {
         Ok(())
     }
 
-    /// Waits until every other member serves, and one of them holds what the leaving host holds now. A member that is down might
+    /// Waits until every other member serves, and this one holds what the leaving host holds now. A member that is down might
     /// know no remaining host when it returns.
     async fn check_dispensable(&self, leaving: HostId, staying: &[Member]) -> Result<(), Error> {
         let deadline = now() + CATCH_UP_WAIT;
@@ -195,8 +196,8 @@ impl<'a> Hosts<'a> {
             };
             let problem = match staying.iter().find(|member| find(member).is_none()) {
                 Some(down) => format!("{} is not serving, and would miss the removal of {leaving}", down.name),
-                None if staying.iter().filter_map(find).any(has_all) => return Ok(()),
-                None => format!("no other host has all the data of {leaving} yet"),
+                None if find(&self.own).is_some_and(has_all) => return self.check_media(leaving).await,
+                None => format!("{} does not have all the data of {leaving} yet", self.own.name),
             };
             if now() >= deadline {
                 return Err(Error::failed(problem)
@@ -204,6 +205,22 @@ impl<'a> Hosts<'a> {
             }
             tokio::time::sleep(RETRY_PAUSE).await;
             status = self.client.status().await?;
+        }
+    }
+
+    /// Fails if a media file could be lost with the leaving host. This host's rows say which files are needed.
+    async fn check_media(&self, leaving: HostId) -> Result<(), Error> {
+        match self.file.place(self.own.name).last_copy_at(leaving, self.file.settings.bucket.as_ref()).await {
+            Ok(LastCopy::No) => Ok(()),
+            Ok(LastCopy::Yes) => Err(Error::failed(format!("only {leaving} has some media files so far")).hint(
+                "wait until `gaggle status` shows no missing media on the other hosts, or pass --force to lose them",
+            )),
+            Ok(LastCopy::Possibly) => {
+                Err(Error::failed(format!("only {leaving} may have some media files, and it is down"))
+                    .hint("start it, so that the other hosts copy them; if its disk is lost, pass --force"))
+            }
+            Err(error) => Err(Error::failed(format!("cannot check who has the media files of {leaving}: {error}"))
+                .hint("see `gaggle status`, or pass --force")),
         }
     }
 }

@@ -198,7 +198,7 @@ fn restore_data(
     })?;
     runtime::restore(place, None, &fetched.rows, cancel)?;
     for hash in staged.into_inner().unwrap_or_else(PoisonError::into_inner) {
-        storage.disk.install(&scratch.join(hash.to_string()), hash).map_err(failed)?;
+        storage.restore_to_disk(&scratch.join(hash.to_string()), hash).map_err(failed)?;
     }
     if has_bucket {
         damaged = fetched.media(cancel, &|path, content| {
@@ -209,7 +209,7 @@ fn restore_data(
                 outage.get_or_init(|| error);
             }
             // The bucket may have been lost with the machines. A host also serves the files on its disk.
-            storage.disk.install(path, content.hash).map(drop).map_err(failed)
+            storage.restore_to_disk(path, content.hash).map_err(failed)
         })?;
     }
     let lost = damaged as u64 + fetched.backup.manifest.as_ref().map_or(0, |manifest| manifest.missing_media_files);
@@ -249,7 +249,7 @@ fn storage(inventory: &Inventory, place: &HostPlace, prefix: &str, scratch: &Pat
     let url = inventory.media_bucket.as_deref().map(|url| below(url, prefix));
     let target = url.and_then(|url| BackupTarget::parse(&url, credentials.map(|()| path)));
     let bucket = if let Some(BackupTarget::Bucket(bucket)) = &target { Some(bucket) } else { None };
-    Ok(Storage::new(&place.topology, &place.base, place.host, bucket))
+    Ok(place.storage(bucket))
 }
 
 /// Files to write beside the topology, with their contents.

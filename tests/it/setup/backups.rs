@@ -30,7 +30,7 @@ impl Machine {
         fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &more, 1)).unwrap();
     }
 
-    async fn restore(&self, ports: &Ports, from: &str) -> Ended {
+    pub(super) async fn restore(&self, ports: &Ports, from: &str) -> Ended {
         self.gaggle(&format!("init --address {} --port {} --restore {from}", self.address, ports.get(1))).await
     }
 

@@ -4,7 +4,7 @@ mod automatic;
 mod place;
 
 use std::convert::Infallible;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
@@ -21,7 +21,7 @@ use gaggle_base::id::HostId;
 use gaggle_base::topology::BucketConfig;
 use gaggle_node::runtime::{BackupContents, create, remove_drafts, restore, verify};
 use gaggle_node::runtime::{BackupError, BackupHead, BackupSummary, HostPlace};
-use gaggle_ops::backups::check_replaceable;
+use gaggle_ops::backups::{Succession, succession};
 use gaggle_ops::error::Error;
 use place::{host_place, local_host_place, report_crashes, wait_for_writes};
 
@@ -49,7 +49,7 @@ enum Action {
         #[arg(long, value_name = "NAME")]
         host: Option<HostId>,
         /// An earlier backup that you will delete afterwards: fail if the store may lack its writes, or those of a newer
-        /// file with the same folder and extension
+        /// file with the same folder and extension; the new backup is then saved beside it, as NAME.suspect-1.EXTENSION
         #[arg(long, value_name = "FILE")]
         supersedes: Option<PathBuf>,
     },
@@ -82,6 +82,7 @@ impl CliCommand for Backup {
 
 /// An interruption cancels the work, which then removes what it has written.
 async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
+    let mut superseded = Vec::new();
     let (work, bucket) = match action {
         Action::Now(now) => return now.run(context).await,
         Action::List(list) => return list.run(context),
@@ -96,7 +97,17 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
             }
             let path = file.clone();
             report_crashes(context, &place, move || remove_drafts(&path))?;
-            supersedes.iter().try_for_each(|old| check_replaceable(&place, old, &coverage))?;
+            match supersedes.map(|old| succession(&place, &old, &coverage)).transpose()? {
+                Some(Succession::Beside(reason, path)) => {
+                    let saved = match save_as(context, place, topology.settings.bucket, &path).await {
+                        Ok(()) => format!("the new backup is {}", path.display()),
+                        Err(failure) => format!("the new backup has failed too: {}", failure.message),
+                    };
+                    return Err(Failure::failed(format!("{reason}; {saved}")).hint("see `gaggle status`"));
+                }
+                Some(Succession::Replace(paths)) => superseded = paths,
+                None => {}
+            }
             (Work::Create(place, file), topology.settings.bucket)
         }
         Action::Verify { file } => (Work::Verify(file), None),
@@ -106,8 +117,36 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
             (Work::Restore(host_place(&topology, host)?, file), topology.settings.bucket)
         }
     };
-    let ours = work.clone();
-    let working = cancellable(move |cancel| Ok(ours.perform(bucket.as_ref(), cancel).map_err(Error::from)?));
+    let contents = run(context, work.clone(), bucket).await?;
+    for path in superseded {
+        if let Err(error) = std::fs::remove_file(&path) {
+            context.output.notice("superseded", &format!("cannot delete {}: {error}", path.display()));
+        }
+    }
+    let keeps_files = || context.topology().is_ok_and(|file| file.settings.bucket.is_some_and(|one| !one.may_delete));
+    if matches!(work, Work::Restore(..)) && keeps_files() {
+        let message = "the cluster now deletes nothing from its media bucket; once no other cluster uses that, run \
+                       `gaggle config unset media.s3_delete`";
+        context.output.notice("restore", message);
+    }
+    context.output.print(work.to_json(&contents), &work.to_text(&contents))
+}
+
+/// Creates a backup that replaces the file at `path`, if there is one.
+async fn save_as(
+    context: &Context,
+    place: HostPlace,
+    bucket: Option<BucketConfig>,
+    path: &Path,
+) -> Result<(), Failure> {
+    let draft = path.with_file_name(format!(".gaggle-backup-{}", std::process::id()));
+    run(context, Work::Create(place, draft.clone()), bucket).await?;
+    std::fs::rename(draft, path).map_err(|error| Failure::failed(format!("{}: {error}", path.display())))
+}
+
+/// Does the work, and shows its progress.
+async fn run(context: &Context, work: Work, bucket: Option<BucketConfig>) -> Result<BackupContents, Failure> {
+    let working = cancellable(move |cancel| Ok(work.perform(bucket.as_ref(), cancel).map_err(Error::from)?));
     let contents = tokio::select! {
         contents = working => contents,
         never = show_progress(context) => match never {},
@@ -118,13 +157,7 @@ async fn backup(context: &Context, action: Action) -> Result<(), Failure> {
         let message = format!("the backup lacks {} media files, which no reachable host had", contents.missing_files);
         context.output.notice("missing-media", &message);
     }
-    let keeps_files = || context.topology().is_ok_and(|file| file.settings.bucket.is_some_and(|one| !one.may_delete));
-    if matches!(work, Work::Restore(..)) && keeps_files() {
-        let message = "the cluster now deletes nothing from its media bucket; once no other cluster uses that, run \
-                       `gaggle config unset media.s3_delete`";
-        context.output.notice("restore", message);
-    }
-    context.output.print(work.to_json(&contents), &work.to_text(&contents))
+    Ok(contents)
 }
 
 /// Shows the bytes that this process has written and read. The store is mapped, so only the backup counts as read.

@@ -12,7 +12,6 @@ use crate::files::disk::{self, Draft};
 use crate::files::{Content, FileError, Peers, Storage, block_on_transfer_thread};
 use crate::runtime::place::HostPlace;
 use crate::store::{BackupReader, Progress};
-use gaggle_net::Keyring;
 use gaggle_protocol::model::media::files::FileHash;
 
 /// After this many consecutive fetches that reach no host, the backup stops trying, because each waits for a timeout.
@@ -33,11 +32,7 @@ pub struct MediaSource {
 impl MediaSource {
     /// Call this before reading the rows.
     pub(super) fn new(place: &HostPlace, storage: Storage, folder: PathBuf) -> io::Result<Self> {
-        let certs = place.base.join(&place.topology.certs);
-        let own = place.topology.processes().filter(|process| process.host == place.host);
-        let key = own.map(|process| Keyring::private_key(&certs, process.id)).find(|key| key.exists());
-        let others = place.topology.hosts.iter().filter(|host| host.id != place.host).cloned().collect();
-        let peers = key.map(|key| Arc::new(Peers::new(others, certs, key)));
+        let peers = place.peers().map(Arc::new);
         Ok(Self { _lock: storage.disk.prevent_removal()?, storage, peers, folder, failed_fetches: 0 })
     }
 

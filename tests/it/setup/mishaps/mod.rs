@@ -1,5 +1,6 @@
 //! An operator's mishap destroys nothing: once the real data is back, everything that users had is readable.
 
+mod moves;
 mod recovery;
 mod site;
 

@@ -42,17 +42,7 @@ pub(super) fn copy(from: &Path, to: &Path) {
 impl Site {
     /// Starts a site that keeps one backup, and has its media on its disks.
     pub(super) async fn found(hosts: u8) -> Self {
-        let (listener, mut server) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), JoinSet::new());
-        let (bucket, bucket_url) = (Arc::default(), format!("http://{}/bucket", listener.local_addr().unwrap()));
-        server.spawn(axum::serve(listener, s3::serve(Arc::clone(&bucket))).into_future());
-        let machines = (1..=hosts).map(Machine::new).collect();
-        let mut site = Self { ups: Vec::new(), machines, ports: Ports::reserve(), bucket, bucket_url, _server: server };
-        let backup = format!("[backup]\nto = '{}'\nkeep = 1", site.destination().display());
-        site.first()
-            .found_with(&site.ports, &format!("public = true\n{FEDERATING}{backup}\n[media]\nscrub_seconds = 600"))
-            .await;
-        let topology = site.first().path("topology.toml");
-        fs::write(&topology, fs::read_to_string(&topology).unwrap().replace("localhost", "127.0.0.1")).unwrap();
+        let mut site = Self::prepare(hosts).await;
         site.ups.push(site.first().up());
         for machine in &site.machines[1..] {
             machine.join(&site.first().token("").await).await.json();
@@ -62,12 +52,34 @@ impl Site {
         site
     }
 
+    /// Sets the first machine of such a site up, and does not start it.
+    pub(super) async fn prepare(hosts: u8) -> Self {
+        let (listener, mut server) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), JoinSet::new());
+        let (bucket, bucket_url) = (Arc::default(), format!("http://{}/bucket", listener.local_addr().unwrap()));
+        server.spawn(axum::serve(listener, s3::serve(Arc::clone(&bucket))).into_future());
+        let machines = (1..=hosts).map(Machine::new).collect();
+        let site = Self { ups: Vec::new(), machines, ports: Ports::reserve(), bucket, bucket_url, _server: server };
+        let backup = format!("[backup]\nto = '{}'\nkeep = 1", site.destination().display());
+        site.first()
+            .found_with(&site.ports, &format!("public = true\n{FEDERATING}{backup}\n[media]\nscrub_seconds = 600"))
+            .await;
+        let topology = site.first().path("topology.toml");
+        fs::write(&topology, fs::read_to_string(&topology).unwrap().replace("localhost", "127.0.0.1")).unwrap();
+        site
+    }
+
     pub(super) async fn use_bucket(&self) {
-        fs::write(self.first().home.path().join("key"), "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=right").unwrap();
-        let set =
-            self.first().gaggle(&format!("config set media.s3 {} media.s3_credentials key", self.bucket_url)).await;
-        assert_eq!(set.status, Some(0), "{set:?}");
+        self.set_bucket("").await;
         self.wait_healthy().await;
+    }
+
+    pub(super) async fn set_bucket(&self, flags: &str) {
+        fs::write(self.first().home.path().join("key"), "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=right").unwrap();
+        let set = self
+            .first()
+            .gaggle(&format!("config set media.s3 {} media.s3_credentials key{flags}", self.bucket_url))
+            .await;
+        assert_eq!(set.status, Some(0), "{set:?}");
     }
 
     pub(super) fn first(&self) -> &Machine {
@@ -75,7 +87,7 @@ impl Site {
     }
 
     pub(super) fn gateway(&self) -> String {
-        format!("127.0.0.1:{}", self.ports.get(8))
+        format!("{}:{}", self.first().address, self.ports.get(8))
     }
 
     pub(super) fn destination(&self) -> PathBuf {
@@ -147,12 +159,17 @@ impl Site {
 
     /// Ends the grace period of all media files.
     pub(super) fn age_media(&self) {
+        self.date_media(Duration::from_micros(1));
+    }
+
+    /// Dates all media files at a time since 1970.
+    pub(super) fn date_media(&self, date: Duration) {
         let (keys, paths) = self.media();
-        paths.iter().for_each(|path| File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap());
+        paths.iter().for_each(|path| File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH + date).unwrap());
         let objects = &mut self.bucket.lock().unwrap().objects;
         for key in keys {
             let body = objects.remove(&key).unwrap();
-            objects.insert(format!("{}/1", key.rsplit_once('/').unwrap().0), body);
+            objects.insert(format!("{}/{}", key.rsplit_once('/').unwrap().0, date.as_micros()), body);
         }
     }
 }
