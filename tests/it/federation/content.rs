@@ -37,6 +37,8 @@ fn check_home(peer: &Peer, ann: &App, cat: &App) {
 }
 
 fn check_words(peer: &Peer, ann: &App) {
+    peer.create("bo", "Heute fahren keine Busse", json!({}));
+    assert!(list(ann, "timelines/home")[0]["content"].to_string().contains("Busse"), "only Buße is rejected");
     let filter = json!({"title": "wasps", "context": ["home"], "keywords_attributes": [{"keyword": "wasp"}]});
     ann.call("POST", "/api/v2/filters", "", &filter);
     let (long, warning) = ("hum ".repeat(2_000) + "angry wasp", "buzz ".repeat(98) + "angry wasp");
@@ -95,7 +97,7 @@ fn check_poll(peer: &Peer, ann: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn remote_posts_take_the_path_of_local_ones() {
-    let here = site("reject_words = \"free coins\"\n").await;
+    let here = site("reject_words = \"free coins, Buße\"\n").await;
     let peer = Peer::start(here.gateway()).await;
     block_in_place(|| {
         let [ann, cat] = ["ann", "cat"].map(|name| user(&here, name));

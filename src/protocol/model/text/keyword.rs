@@ -1,7 +1,8 @@
 //! Whether a filter's keyword occurs in a text.
 //!
 //! Both are [folded](mod@super::fold), and spacing and the shape of quotes make no difference. An `I` is the capital of `ı`
-//! in Turkish and of `i` elsewhere, so it matches both, although those two do not match each other.
+//! in Turkish and of `i` elsewhere, so it matches both, although those two do not match each other. A match of the folded
+//! forms counts only if their [marks](super::marks) fit.
 
 use std::cell::OnceCell;
 use std::iter::successors;
@@ -11,6 +12,7 @@ use unicode_normalization::char::is_combining_mark;
 
 use super::fold::{Accents, fold_with};
 use super::link;
+use super::marks::Marks;
 use super::part::is_unspaced;
 
 /// The most letters after the apostrophe of a contraction, as in `we'll` and `j'ai`. More are a word, as in `l'avion`.
@@ -19,14 +21,14 @@ const CONTRACTION_CHARS_MAX: usize = 2;
 /// A keyword, in the forms in which it is compared.
 #[derive(Debug)]
 pub struct Keyword {
-    usual: String,
-    turkish: String,
+    usual: Folded,
+    turkish: Folded,
 }
 
 impl Keyword {
     pub fn new(text: &str) -> Self {
         let text = normalize(text);
-        Self { usual: fold_with(&text, Accents::Kept), turkish: fold_with(&dotless(&text), Accents::Kept) }
+        Self { turkish: Folded::new(dotless(&text)), usual: Folded::new(text) }
     }
 }
 
@@ -45,7 +47,7 @@ impl FilteredText {
 
     /// Whether the keyword occurs anywhere.
     pub fn contains(&self, keyword: &Keyword) -> bool {
-        self.matches(keyword, |text, keyword| !keyword.is_empty() && text.lower.contains(keyword))
+        self.matches(keyword, |text, keyword| text.text.occurrences(keyword, 1).next().is_some())
     }
 
     /// Whether the keyword occurs as a whole word. In scripts without spaces, a word may start and end anywhere.
@@ -53,39 +55,65 @@ impl FilteredText {
         self.matches(keyword, Reading::has_word)
     }
 
-    fn matches(&self, Keyword { usual, turkish }: &Keyword, test: fn(&Reading, &str) -> bool) -> bool {
-        let in_turkish = || self.turkish.get_or_init(|| Reading::new(dotless(&self.usual.cased)));
-        let has_dotless = || turkish.contains('ı') && (usual.contains('ı') || self.usual.lower.contains('ı'));
+    fn matches(&self, Keyword { usual, turkish }: &Keyword, test: fn(&Reading, &Folded) -> bool) -> bool {
+        let in_turkish = || self.turkish.get_or_init(|| Reading::new(dotless(&self.usual.text.cased)));
+        let has_dotless =
+            || turkish.lower.contains('ı') && (usual.lower.contains('ı') || self.usual.text.lower.contains('ı'));
         test(&self.usual, usual) || (has_dotless() && test(in_turkish(), turkish))
     }
 }
 
 /// A text and its folded form.
 #[derive(Debug)]
-struct Reading {
+struct Folded {
     cased: String,
     lower: String,
-    /// The links in `lower`.
+    marks: OnceCell<Marks>,
+}
+
+impl Folded {
+    fn new(cased: String) -> Self {
+        Self { lower: fold_with(&cased, Accents::Kept), cased, marks: OnceCell::new() }
+    }
+
+    fn marks(&self) -> &Marks {
+        self.marks.get_or_init(|| Marks::of(&self.cased))
+    }
+
+    /// Where a keyword begins in `lower`. After each place, the search continues at least `step` bytes further.
+    fn occurrences(&self, keyword: &Self, step: usize) -> impl Iterator<Item = usize> {
+        let step = keyword.lower.ceil_char_boundary(step.max(1));
+        let find = |from: usize| self.lower[from..].find(&keyword.lower).map(|at| from + at);
+        let is_plain = || self.cased.is_ascii() && keyword.cased.is_ascii();
+        successors(find(0).filter(|_| !keyword.lower.is_empty()), move |at| find(at + step))
+            .filter(move |at| is_plain() || keyword.marks().fit(self.marks(), *at..at + keyword.lower.len()))
+    }
+}
+
+/// A text in which words are looked for.
+#[derive(Debug)]
+struct Reading {
+    text: Folded,
+    /// The links in its folded form.
     links: Vec<Range<usize>>,
 }
 
 impl Reading {
     fn new(cased: String) -> Self {
-        let lower = fold_with(&cased, Accents::Kept);
-        Self { links: link::find(&lower), cased, lower }
+        let text = Folded::new(cased);
+        Self { links: link::find(&text.lower), text }
     }
 
-    fn has_word(&self, keyword: &str) -> bool {
-        let Some(first) = keyword.chars().next() else { return false };
-        let find = |from: usize| self.lower[from..].find(keyword).map(|at| from + at);
+    fn has_word(&self, keyword: &Folded) -> bool {
+        let word = &keyword.lower;
         // An occurrence inside a word may overlap a whole one, which then starts after the keyword's first word.
-        let step = keyword.find(|char| !is_word_char(char)).unwrap_or(keyword.len()).max(first.len_utf8());
-        successors(find(0), |at| find(at + step))
-            .any(|at| ends_word(keyword, &self.lower[at + keyword.len()..]) && self.starts_word(keyword, at))
+        let step = word.find(|char| !is_word_char(char)).unwrap_or(word.len());
+        let is_whole = |at: usize| ends_word(word, &self.text.lower[at + word.len()..]) && self.starts_word(word, at);
+        self.text.occurrences(keyword, step).any(is_whole)
     }
 
     fn starts_word(&self, keyword: &str, at: usize) -> bool {
-        let before = &self.lower[..at];
+        let before = &self.text.lower[..at];
         if keyword.starts_with(['#', '@']) {
             let is_in_path = before.strip_suffix('/').is_some_and(|path| {
                 path.trim_end_matches(|char| is_word_char(char) || matches!(char, '/' | '-')).ends_with('.')
@@ -96,7 +124,7 @@ impl Reading {
         let is_contraction = || {
             keyword.chars().count() <= CONTRACTION_CHARS_MAX
                 && before.strip_suffix('\'').is_some_and(|rest| rest.ends_with(is_word_char))
-                && !self.cased.contains(&format!("'{}", keyword.to_uppercase()))
+                && !self.text.cased.contains(&format!("'{}", keyword.to_uppercase()))
         };
         !keyword.starts_with(is_word_char) || !(before.ends_with(is_word_char) || is_contraction())
     }

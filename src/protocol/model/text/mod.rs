@@ -11,6 +11,7 @@ mod fold;
 mod keyword;
 mod length;
 mod link;
+mod marks;
 mod part;
 mod stored_fold;
 mod syntax;

@@ -207,6 +207,34 @@ fn optional_marks_and_interchangeable_letters_are_equal_for_search_hashtags_and_
     assert_eq!(tag_key("می\u{200c}روم"), tag_key("میروم"));
 }
 
+#[test]
+fn a_filter_matches_an_omitted_mark_but_not_a_different_one() {
+    let hides = |keyword: &str, word: &str| {
+        let text = format!("Ｆüße, ｶﾞ جمـــيلٌ İΐ ❤\u{fe0f} {word}.");
+        let text = super::FilteredText::new([text.as_str()].into_iter());
+        let keyword = super::Keyword::new(keyword);
+        [text.has_word(&keyword), text.contains(&keyword)]
+    };
+    for (one, other, unmarked) in [
+        ("إمام", "أمام", "امام"),
+        ("عِلْم", "عَلَم", "علم"),
+        ("סֵפֶר", "סַפָּר", "ספר"),
+        ("πότε", "ποτέ", "ΠΟΤΕ"),
+        ("за\u{301}мок", "замо\u{301}к", "замок"),
+        ("Buße", "Busse", "BUSSE"),
+        ("Maßkasse", "Masskasse", "MASSKASSE"),
+    ] {
+        assert_eq!(fold(one), fold(other), "a search finds both");
+        for (word, different) in [(one, other), (other, one)] {
+            assert_eq!(hides(word, different), [false; 2], "{word}");
+            assert_eq!([hides(word, unmarked), hides(unmarked, word)], [[true; 2]; 2], "{word}");
+            assert_eq!(hides(word, &format!("{different} {word}")), [true; 2], "{word}");
+        }
+    }
+    assert_eq!([hides("Bus", "Buße"), hides("SEX", "Fußexperte")], [[false; 2]; 2]);
+    assert_eq!([hides("Buße", "BUẞE"), hides("Sims", "simS")], [[true; 2]; 2]);
+}
+
 /// The walk over stored spellings relies on both.
 #[test]
 fn only_variants_change_and_a_stored_key_folds_like_its_text() {
