@@ -212,3 +212,19 @@ async fn the_public_timeline_and_its_stream_have_only_the_chosen_languages() {
     choose(&[""]);
     assert_eq!(count(&ann, "public"), 3);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_chosen_language_includes_its_written_forms_and_its_other_codes() {
+    let site = Site::start();
+    let [ann, ben] = site.users(["ann", "ben"]);
+    gaggle_testkit::http::forms::wait_for_current_version(&site.anonymous());
+    for code in ["sv", "no", "nn", "nb-NO", "iw"] {
+        post(&ben, &json!({"status": "hei", "language": code}));
+    }
+    for (chosen, shown) in [("no", 3), ("nb", 2), ("he", 1)] {
+        ann.call("PATCH", "/api/gaggle/languages", "", &json!({"chosen_languages": [chosen]}));
+        assert_eq!(each(&ann.get("/api/v1/timelines/public"), "id").len(), shown, "{chosen}");
+        let found = ben.get(&format!("/api/v2/search?type=statuses&q=hei+language:{chosen}"));
+        assert_eq!(each(&found["statuses"], "id").len(), shown, "{chosen}");
+    }
+}

@@ -17,7 +17,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::text::Part;
+use gaggle_protocol::model::text::{self, Part};
 
 /// A stored post that is being tested.
 pub(super) struct Candidate<'a> {
@@ -128,10 +128,9 @@ impl Candidate<'_> {
                     || reply_to.as_ref().is_some_and(|parent| viewer.may_know_parent(parent, extension))
             }
             Property::Sensitive => options.is_some_and(|options| options.sensitive || options.warning.is_some()),
-            Property::Language(wanted) => options.and_then(|options| options.language.as_ref()).is_some_and(|code| {
-                let code = code.as_str().to_ascii_lowercase();
-                code.strip_prefix(wanted.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
-            }),
+            Property::Language(wanted) => options
+                .and_then(|options| options.language.as_ref())
+                .is_some_and(|code| text::is_in_language(code.as_str(), wanted)),
             Property::InLibrary => self.is_in_library(viewer),
             Property::Public => {
                 Visibility::of(extension.audience.as_ref(), options) == Visibility::Public

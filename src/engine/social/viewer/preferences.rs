@@ -16,7 +16,7 @@ use gaggle_protocol::model::numbered::{ids_in, key, member_key};
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
-use gaggle_protocol::model::text::{FilteredText, Keyword};
+use gaggle_protocol::model::text::{FilteredText, Keyword, is_in_language};
 use gaggle_protocol::model::users::personal::{
     FilterMatch, FilterRule, FilterSettings, FollowOptions, ListMember, ListSettings, RepliesPolicy,
 };
@@ -24,12 +24,9 @@ use gaggle_protocol::model::users::personal::{
 /// A filter with its rules, and their keywords as they are compared.
 type LoadedFilter = (u64, FilterSettings, Vec<(FilterRule, Option<Keyword>)>);
 
-/// Whether a post is in one of these languages or a regional form of it. Without a language on either side, it is.
+/// Whether a post is in one of these languages or a form of it. Without a language on either side, it is.
 fn is_in_languages(details: &PostDetails, languages: &[String]) -> bool {
-    let is_wanted = |language: &str| {
-        let primary = language.split('-').next().unwrap_or(language);
-        languages.iter().any(|wanted| wanted.eq_ignore_ascii_case(language) || wanted.eq_ignore_ascii_case(primary))
-    };
+    let is_wanted = |code: &str| languages.iter().any(|wanted| is_in_language(code, wanted));
     let language = details.presentation.as_ref().and_then(|how| how.language.as_ref());
     languages.is_empty() || language.is_none_or(|language| is_wanted(language.as_str()))
 }

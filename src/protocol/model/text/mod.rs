@@ -9,6 +9,7 @@ mod compose;
 mod first;
 mod fold;
 mod keyword;
+mod language;
 mod length;
 mod link;
 mod marks;
@@ -28,6 +29,8 @@ pub use compose::{TextError, compose};
 pub use fold::{NON_JOINER, VARIANTS, fold, is_variant, tag_key};
 #[doc(hidden)]
 pub use keyword::{FilteredText, Keyword};
+#[doc(hidden)]
+pub use language::is_in_language;
 pub use length::length;
 #[doc(hidden)]
 pub use length::{graphemes, shorten_local_mentions};
