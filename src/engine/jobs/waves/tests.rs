@@ -133,7 +133,7 @@ fn a_full_window_forgets_only_its_oldest_posts() {
         is_reply: false,
         thread: who,
         recipients: vec![0],
-        features: Content { text: words, ..Content::default() }.features("")[..1].to_vec(),
+        features: Content { text: words, ..Content::default() }.features("", |_| false)[..1].to_vec(),
     };
     let size = u32::from(window::POSTS_MAX);
     for (between, is_found) in [(size / 2, true), (size, false)] {

@@ -7,6 +7,7 @@ use super::payload::Content;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::newcomers::Newcomers;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
@@ -18,6 +19,7 @@ use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, PostId};
 use gaggle_protocol::model::record::{RecordKey, key_of};
 use gaggle_protocol::model::remote::RemoteContent;
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::wave::{Contact, Feature, Member};
 
 /// The recipients of a post that count.
@@ -79,7 +81,14 @@ pub(super) fn features(rows: &dyn Rows, author: UserId, post: &Post) -> Vec<Feat
     let pictures =
         content.media.iter().map(|file| file.blurhash.as_deref().unwrap_or(&file.url)).chain(local).collect();
     let text = &[post.warning(), post.text.as_str()].join(" ");
-    Content { text, link: content.link.as_deref(), pictures }.features(&remote::site_url(rows).unwrap_or_default())
+    let site = remote::site_url(rows).unwrap_or_default();
+    Content { text, link: content.link.as_deref(), pictures }.features(&site, |name| is_known_server(rows, name))
+}
+
+/// Whether the site knows an account at a domain. While the index is being built, any domain may be known.
+fn is_known_server(rows: &dyn Rows, name: &str) -> bool {
+    let has_account = |derived: Derived<'_>| derived.dated(Index::AtDomain(name), TimeRange::ALL).next().is_some();
+    name.contains('.') && !name.contains(['/', '@']) && Derived::with_shortcuts(rows).is_none_or(has_account)
 }
 
 /// The accounts that a post notifies. What other servers' accounts send each other does not concern this site.

@@ -16,6 +16,8 @@ const NAMING_PARAMETERS: [&str; 7] = ["id", "list", "p", "q", "t", "title", "v"]
 /// The digits of a telephone number, and the characters of a wallet's address.
 const PHONE_DIGITS_MIN: usize = 9;
 const WALLET_CHARS_MIN: usize = 26;
+/// The digits of a telephone number without an area code.
+const LOCAL_PHONE_DIGITS_MIN: usize = 7;
 
 /// What is examined of a post.
 #[derive(Default)]
@@ -28,33 +30,41 @@ pub(crate) struct Content<'a> {
 }
 
 impl Content<'_> {
-    /// Its features; none if it has no payload. A link to the site itself is none.
-    pub(crate) fn features(&self, site: &str) -> Vec<Feature> {
+    /// Its features; none if it has no payload. A link to the site itself is none, and neither is the bare name of a known server.
+    pub(crate) fn features(&self, site: &str, is_known_server: impl Fn(&str) -> bool) -> Vec<Feature> {
         let (mut links, mut plain) = (Vec::from_iter(self.link.map(without_noise)), String::new());
+        let mut written = None;
         let mut text = self.text.to_owned();
         text::remote_mentions(self.text).into_iter().rev().for_each(|handle| text.replace_range(handle, ""));
         for part in text::parts(&text) {
             match part {
-                Part::Link(link) => links.push(without_noise(link)),
+                Part::Link(link) => {
+                    written.get_or_insert(link);
+                    links.push(without_noise(link));
+                }
                 Part::Plain(words) => plain.extend([&text::stored_fold(words), " "]),
                 Part::Mention(_) | Part::Hashtag(_) => {}
             }
         }
-        links.retain(|link| host(link) != host(&without_noise(site)));
+        let site = without_noise(site);
+        links.retain(|link| host(link) != host(&site));
         links.dedup();
         let hash = |text: &str| sketch::hash(text.chars());
         let exact = |kind, of: &str, payload| Feature { kind, sketch: sketch::exact(hash(of)), payload: hash(payload) };
         let kind = if words(&plain) <= BARE_WORDS_MAX { FeatureKind::Bare } else { FeatureKind::Weak };
-        let addresses = addresses(&plain);
+        let addresses = addresses(&plain, |address| host(address) == host(&site) || is_known_server(address));
         let advertised = links.first().or(addresses.first()).and_then(|payload| {
             Some(Feature { kind: FeatureKind::Text, sketch: sketch::of(self.text)?, payload: hash(payload) })
         });
-        let bare_link = links.first().filter(|_| kind == FeatureKind::Bare);
+        // The waves of release 822c9c7a know a bare link as it was written. Their dismissals must still cover it.
+        let bare_link = written
+            .zip(links.first())
+            .filter(|(written, link)| kind == FeatureKind::Bare && without_noise(written) == **link);
         let mut all = Vec::from_iter(advertised);
         all.extend(links.iter().take(EACH_MAX).map(|link| exact(kind, link, link)));
         all.extend(self.pictures.iter().take(EACH_MAX).map(|picture| exact(kind, picture, picture)));
         all.extend(addresses.iter().map(|address| exact(FeatureKind::Weak, address, address)));
-        all.extend(bare_link.map(|link| exact(FeatureKind::Weak, &format!("*.{}", domain(link)), link)));
+        all.extend(bare_link.map(|(written, link)| exact(kind, &text::stored_fold(written), link)));
         all
     }
 }
@@ -76,12 +86,6 @@ fn host(link: &str) -> &str {
     link.split(['/', '?']).next().unwrap_or_default()
 }
 
-/// The host without its first label, which costs a spammer nothing, unless only a suffix such as `co.uk` would remain.
-fn domain(link: &str) -> &str {
-    let parent = host(link).split_once('.').map(|(_, parent)| parent);
-    parent.filter(|parent| parent.find('.').is_some_and(|label| label > 3)).unwrap_or(host(link))
-}
-
 /// The number of words. In scripts without spaces, three letters count as one.
 fn words(text: &str) -> usize {
     let of_token = |token: &str| {
@@ -92,7 +96,7 @@ fn words(text: &str) -> usize {
 }
 
 /// The domains, e-mail addresses, handles, wallets and telephone numbers in a text.
-fn addresses(text: &str) -> Vec<String> {
+fn addresses(text: &str, is_harmless: impl Fn(&str) -> bool) -> Vec<String> {
     let text = text.replace("[.]", ".").replace("(.)", ".").replace(" . ", ".");
     // Between colons, it is a custom emoji.
     let is_handle = |token: &str| token.trim_matches('_').contains('_') && !text.contains(&format!(":{token}:"));
@@ -106,6 +110,21 @@ fn addresses(text: &str) -> Vec<String> {
     let tokens = text.split(|char: char| !char.is_ascii_alphanumeric() && !"./@-_".contains(char));
     let named = tokens.map(|token| token.trim_matches(['.', '-'])).filter(is_address).map(without_noise);
     let numbers = text.split(|char: char| !char.is_numeric() && !" -()".contains(char));
-    let digits = numbers.map(|number| String::from_iter(number.chars().filter(|char| char.is_numeric())));
-    named.chain(digits.filter(|digits| digits.chars().count() >= PHONE_DIGITS_MIN)).take(EACH_MAX).collect()
+    named.filter(|address| !is_harmless(address)).chain(numbers.filter_map(telephone_number)).take(EACH_MAX).collect()
+}
+
+/// The digits of a series of numbers, unless it could be a date, a time or an amount.
+fn telephone_number(series: &str) -> Option<String> {
+    let groups = Vec::from_iter(series.split(|char: char| !char.is_numeric()).filter(|group| !group.is_empty()));
+    // Other scripts and calendars have other years.
+    let is_year = |group: &&str| {
+        group.chars().count() == 4 && group.parse().ok().is_none_or(|year| (1_900..2_100).contains(&year))
+    };
+    let is_date = groups.iter().any(is_year) && groups.iter().all(|group| matches!(group.chars().count(), 1 | 2 | 4));
+    let digits = groups.concat();
+    let count = digits.chars().count();
+    // Amounts and ranges are mostly round, or are grouped in threes.
+    let is_local =
+        count >= LOCAL_PHONE_DIGITS_MIN && matches!(groups[..], [_, last] if last.len() == 4 && !last.ends_with('0'));
+    (!is_date && (count >= PHONE_DIGITS_MIN || is_local)).then_some(digits)
 }

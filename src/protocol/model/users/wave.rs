@@ -93,7 +93,7 @@ pub enum FeatureKind {
     /// A link or a picture with hardly any words.
     #[n(1)]
     Bare,
-    /// What ordinary posts share more often: a payload among the sender's own words, or only the domain of a bare link.
+    /// What ordinary posts share more often: a payload among the sender's own words.
     #[n(2)]
     Weak,
 }
