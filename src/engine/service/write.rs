@@ -30,6 +30,7 @@ use crate::social::federation::{accounts, merges, orphans};
 use crate::social::implied::Implied;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
+use crate::social::waves;
 use crate::social::{repair_notices, revealed_posts, sanctions};
 use crate::wire::v1::write::WriteOp;
 use crate::wire::v1_entry::Entry;
@@ -173,6 +174,8 @@ pub fn commit_in_blocks(
     let calendar = calendar::load(&commit.rows);
     let mut writer = Writer { commit, calendar, block, wasted: BTreeMap::new(), lookups: 0 };
     let stamps = act_order::stamps(wall, writes.iter().map(|(_, write)| gateway_terms(write)));
+    let version = writer.commit.meta().version;
+    waves::rules::begin(&mut writer.commit.rows, version, stamps.iter().copied().fold(wall, Wall::min));
     let outcomes = writes.iter().zip(stamps).map(|((id, write), stamp)| (*id, writer.write(write, stamp))).collect();
     let changed = writer.commit.rows.take_touched();
     if !changed.is_empty() {

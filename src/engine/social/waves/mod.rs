@@ -3,10 +3,12 @@
 //! One gateway reads unsolicited [contacts](contact) from the log ([`scan`]), and finds waves among them
 //! (`crate::jobs::WaveDetector`). It stores each wave's [sketch], and lists of its posts for staff. Whether a post is
 //! [held](hold) follows from the sketch, so that applies to earlier posts too, and to later ones as they arrive.
+//! An upgrade that changes the [rules] judges no post again.
 
 pub(crate) mod contact;
 pub(crate) mod hold;
 pub(crate) mod payload;
+pub(crate) mod rules;
 pub(crate) mod scan;
 pub(crate) mod sketch;
 pub(crate) mod stored;

@@ -1,6 +1,6 @@
 //! Reads contacts from the log, which has the posts of all hosts in the order of their arrival.
 
-use super::{contact, hold, stored};
+use super::{contact, hold, rules, stored};
 use crate::replica::log::LogReader;
 use crate::replica::{entry, meta};
 use crate::social::newcomers::Newcomers;
@@ -27,13 +27,16 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
     let (newcomers, mut reached) = (Newcomers::new(view, now), from.clone());
     let mut scan = Scan { is_holding: hold::is_on(view), ..Scan::default() };
     let (mut contacts, mut shared) = (Vec::new(), Vec::new());
+    let since = rules::since(view.rows);
     let is_recent = |entry: &Entry| {
         entry::backdated(entry).is_none() && now.0.saturating_sub(newcomers.date(entry.hlc).0) <= micros(stored::WINDOW)
     };
     for (count, record) in LogReader::between(view.rows, &from, view.upto).take(ENTRIES_MAX).enumerate() {
         reached.raise(record.id.origin, record.id.seq);
         if let Some(entry) = entry::parse::<Payload>(&record.bytes).ok().filter(is_recent) {
-            contacts.extend(contact_in(view, &newcomers, &entry));
+            if entry.hlc >= since {
+                contacts.extend(contact_in(view, &newcomers, &entry));
+            }
             shared.extend(shared_in(view, &newcomers, &entry));
         }
         scan.has_more = count + 1 == ENTRIES_MAX;

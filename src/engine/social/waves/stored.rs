@@ -8,7 +8,7 @@ use super::sketch::agreement;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_base::id::{KeyHash, UserId};
-use gaggle_base::time::{DAY, Hlc, micros};
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
@@ -31,9 +31,14 @@ const PART_POSTS: usize = 100;
 /// The posts of a wave that are read.
 const POSTS_MAX: usize = 500_000;
 
+/// Whether a post of this date can belong to a wave.
+pub(super) fn spans(wave: &Wave, date: Wall) -> bool {
+    (wave.found.0.saturating_sub(micros(WINDOW))..wave.found.0.saturating_add(micros(LIFETIME))).contains(&date.0)
+}
+
 /// Whether a post belongs to a wave.
 pub(crate) fn covers(wave: &Wave, post: &Contact) -> bool {
-    (wave.found.0.saturating_sub(micros(WINDOW))..wave.found.0.saturating_add(micros(LIFETIME))).contains(&post.date.0)
+    spans(wave, post.date)
         && (post.is_remote || wave.is_remote.is_none())
         && post.features.iter().any(|feature| agreement(&wave.sketch, &feature.sketch) >= AGREEMENT_MIN)
 }
