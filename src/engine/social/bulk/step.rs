@@ -51,6 +51,13 @@ pub(super) fn outranks(view: View<'_>, by: Option<UserId>, user: UserId) -> bool
     roles::of(view, user).zip(by).is_none_or(|(role, by)| Some(role) < roles::of(view, by))
 }
 
+/// Whether a write of an account's sanction belongs to an action that is undone. It may not be revoked yet: the undo of release
+/// 822c9c7a wrote nothing while another cause held.
+pub(crate) fn is_undone(view: View<'_>, write: &causes::Write, user: UserId) -> bool {
+    let undo = action_of(write).and_then(|action| State::load(view, action)?.undo);
+    undo.is_some_and(|(_, undo)| outranks(view, undo.by, user))
+}
+
 /// Whether compaction has erased the passwords of the applicants that an action has rejected.
 pub(super) fn has_lost_applicants(view: View<'_>, state: &State) -> bool {
     let is_lost = |user: &UserId| {
@@ -153,16 +160,14 @@ impl Part<'_> {
         }
     }
 
-    /// Revokes the steps of all undone actions. The undo of release 822c9c7a wrote nothing while another cause held.
+    /// Revokes the steps of all undone actions.
     fn revoke(&mut self, collection: Collection, user: UserId) {
         let (view, key) = (self.view, RecordKey::Account(user));
         if records::is_on(view.rows, operator_id(), Collection::DeletionOrder, &key) {
             return;
         }
         let mut history = History::load(view.rows, collection, user);
-        let undo = |write: &causes::Write| State::load(view, action_of(write)?)?.undo;
-        let undone =
-            history.unrevoked().filter(|write| undo(write).is_some_and(|(_, undo)| outranks(view, undo.by, user)));
+        let undone = history.unrevoked().filter(|write| is_undone(view, write, user));
         for write in Vec::from_iter(undone) {
             let (id, value) = history.revoke(write);
             self.writes.push(Write {

@@ -4,7 +4,7 @@
 //! delete it. An account is therefore open only if its suspension has a strike, and staff have not locked it. Releases before
 //! cluster version 14 wrote no strikes, so their suspensions stay as complete as they were.
 
-use super::causes::History;
+use super::causes::{History, Write};
 use crate::replica::rows::Rows;
 use crate::social::tables::records;
 use gaggle_base::id::UserId;
@@ -25,4 +25,10 @@ pub(crate) fn is_locked(rows: &dyn Rows, user: UserId) -> bool {
 pub(crate) fn is_set(rows: &dyn Rows, user: UserId, history: &History) -> bool {
     let lock = records::last(rows, operator_id(), Collection::SuspensionLock, &RecordKey::Account(user));
     lock.is_some_and(|(at, row)| row.is_on() && Some(at.hlc) >= history.by_staff_since())
+}
+
+/// The decision that was the newest when staff unlocked an account, if they have.
+pub(crate) fn unlocked(rows: &dyn Rows, user: UserId, history: &History) -> Option<Write> {
+    let (at, row) = records::last(rows, operator_id(), Collection::SuspensionLock, &RecordKey::Account(user))?;
+    history.explained_by(at.hlc).filter(|_| !row.is_on())
 }

@@ -11,11 +11,11 @@ use std::cmp::Reverse;
 
 use crate::replica::meta;
 use crate::social::context::{Context, bad_request};
-use crate::social::moderation::causes::{self, History};
+use crate::social::moderation::causes::{self, History, Write};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};
-use crate::social::{dates, moderation};
+use crate::social::{bulk, dates, moderation};
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{KeyHash, RequestId, UserId};
@@ -116,8 +116,17 @@ pub(crate) fn revocations(view: View<'_>, op: &Operation) -> Vec<(RequestId, Ope
         strike == *key || approves(&view.value(operator_id(), Collection::AppealDecision, &RecordKey::Id(strike)))
     };
     let strikes = history.strikes(view.rows);
-    let is_upheld = |write| strikes.iter().any(|(strike, of)| *of == write && !is_overturned(*strike));
-    let Some(own) = history.explained_by(at).filter(|write| !is_upheld(write.key)) else { return Vec::new() };
+    let Some(own) = history.explained_by(at) else { return Vec::new() };
+    // The strike that comes with an unlock explains the same decision, so it needs no appeal of its own.
+    let is_restated =
+        collection == Collection::Suspend && moderation::lock::unlocked(view.rows, user, &history) == Some(own);
+    let is_void = |write: &Write| (is_restated && *write == own) || bulk::step::is_undone(view, write, user);
+    let void = Vec::from_iter(history.unrevoked().filter(is_void).map(|write| write.key));
+    let is_upheld =
+        |write| !void.contains(&write) && strikes.iter().any(|(strike, of)| *of == write && !is_overturned(*strike));
+    if is_upheld(own.key) {
+        return Vec::new();
+    }
     // A cause without a strike, such as a former lock, has no appeal of its own. It ends with the last that has one.
     let holding = Vec::from_iter(history.causes().into_iter().map(|cause| cause.key));
     let is_last = holding.contains(&own.key) && !holding.iter().any(|write| is_upheld(*write));
