@@ -75,8 +75,6 @@ pub(super) fn of(
         Audience::Direct => Visibility::Direct,
     };
     let warning = note.warning.as_deref().and_then(|text| cut(text, WARNING_CHARS_MAX, 3 * WARNING_CHARS_MAX));
-    let news_age = if arrival == Arrival::Update { EDITED_NEWS_AGE } else { NEWS_AGE };
-    let is_old = |date: &Wall| arrival != Arrival::Create && date.0.saturating_add(micros(news_age)) < site.now().0;
     let poll = poll(note, site.now());
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
     let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && author.has_recovery());
@@ -103,11 +101,21 @@ pub(super) fn of(
         parent: known.parent,
         quote: known.quote,
         poll,
-        backdated: note.published.map(Wall).filter(is_old),
+        backdated: backdated(site, note, via),
     };
     let content = content(site, note, &draft);
     let parts = draft.set_content(&content).ok_or_else(|| ApiError::unprocessable("The post is too large"))?;
     Ok((draft, parts))
+}
+
+/// The date at which a post is listed, unless it is news.
+pub(super) fn backdated(site: &Site, note: &Note, via: Via) -> Option<Wall> {
+    let news_age = match via {
+        Via::Create => return None,
+        Via::Update(_) => EDITED_NEWS_AGE,
+        Via::Fetch => NEWS_AGE,
+    };
+    note.published.map(Wall).filter(|date| date.0.saturating_add(micros(news_age)) < site.now().0)
 }
 
 fn state(site: &Site, author: &Remote, note: &Note) -> RemoteState {

@@ -80,7 +80,10 @@ pub(super) async fn store(
 ) -> ApiResult<()> {
     let site = fetcher.site;
     check_words(site, note)?;
-    let mut missing = fetch_ancestors(fetcher, note.in_reply_to.clone().filter(|_| known.parent.is_none())).await?;
+    // Under retention, the ancestors of an old post would be listed as new. They are fetched when somebody opens the thread.
+    let is_old_edit = matches!(via, Via::Update(_)) && drafts::backdated(site, note, via).is_some();
+    let parent = note.in_reply_to.clone().filter(|_| known.parent.is_none() && !is_old_edit);
+    let mut missing = fetch_ancestors(fetcher, parent).await?;
     if let Some(uri) = note.quote.as_ref().filter(|_| known.quote.is_none()) {
         missing.extend(fetch(fetcher, uri).await);
     }

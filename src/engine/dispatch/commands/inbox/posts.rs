@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::steps::{Sender, marker, name, remove_parts, update};
+use crate::replica::meta;
 use crate::replica::payload::KnownRevision;
+use crate::replica::rows::Rows;
 use crate::social::counts::Counter;
 use crate::social::federation::expiry;
 use crate::social::federation::versions::Incoming;
-use crate::social::polls;
 use crate::social::tables::{names, posts, remote};
+use crate::social::{dates, polls};
 use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{KeyHash, UserId};
@@ -42,6 +44,9 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
     let incoming = Incoming { rows, post: &id, draft };
     if let Some((state, arrival)) = &draft.state {
         let stored = remote::federated(rows, &id).and_then(|federated| federated.remote);
+        if *arrival == Arrival::Update && stored.is_none() && would_seem_new(rows, draft) {
+            return remove_parts(plan, draft.post.body.parts.iter().copied());
+        }
         // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
         if *arrival != Arrival::Create || stored.is_none() {
             update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
@@ -51,6 +56,13 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
         }
     }
     store_version(sender, plan, incoming);
+}
+
+/// Whether a post is old, but cannot be listed at its date: retention has passed that, or its parent is listed later.
+fn would_seem_new(rows: &dyn Rows, draft: &RemoteDraft) -> bool {
+    let parent = draft.parent.as_ref().and_then(|parent| posts::find(rows, parent));
+    let earliest = parent.map_or(Hlc::ZERO, |(at, _)| at.hlc).max(meta::trim(rows));
+    draft.backdated.is_some_and(|date| date < dates::of(rows, earliest))
 }
 
 /// A count that the document omits keeps its last value.

@@ -1,9 +1,11 @@
 //! The versions of one remote post, at one host and at two that do not know that they are apart.
 
+use crate::service::commit::Write;
 use crate::service::testing::club::{ANN, merge, text};
 use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, expire_all, size, upgraded};
 use crate::service::testing::host::{Host, user};
-use gaggle_base::time::Wall;
+use crate::service::trim::RetentionLimits;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Arrival, RemoteDraft, remote_post_id};
 use gaggle_protocol::model::posts::poll::Poll;
@@ -197,4 +199,28 @@ fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
         version.arrive(&mut host);
     }
     assert_eq!(history(&host), ["a", "b", "c", "d", "dated"]);
+}
+
+#[test]
+fn the_edit_of_an_unknown_post_is_ignored_if_it_cannot_be_listed_at_its_date() {
+    let mut host = upgraded(connected_at_13());
+    host.publish(ANN, NewPost::new(text("removed")));
+    host.wall.0 += 100 * HOUR;
+    let since = Hlc::at(Wall(host.wall.0 - 50 * HOUR));
+    host.write(Write::Trim(RetentionLimits { since, posts: None, rows_min: 1 }));
+    let parent = host.store(EVE, "parent", |_| {});
+    let now = host.wall.0;
+    for (path, arrival, hours, parent, is_stored) in [
+        ("within retention", Arrival::Update, 40, None, true),
+        ("beyond retention", Arrival::Update, 200, None, false),
+        ("before its parent", Arrival::Update, 40, Some(parent), false),
+        ("looked up", Arrival::Fetch, 200, None, true),
+    ] {
+        host.store(EVE, path, |draft| {
+            draft.state = Some((RemoteState::default(), arrival));
+            draft.backdated = Some(Wall(now - hours * HOUR));
+            draft.parent = parent;
+        });
+        assert_eq!(host.lookup(&EVE.url(path)).is_some(), is_stored, "{path}");
+    }
 }
