@@ -45,6 +45,8 @@ pub enum Upkeep {
     Cloning,
     /// Replication resumes.
     CloningFailed,
+    /// The probe, which syncs a few bytes, has taken so long.
+    Probed(Duration),
 }
 
 /// The stage of the replacement of a damaged store.

@@ -31,6 +31,8 @@ pub(crate) struct Monitor {
     probe_late: Option<Instant>,
     /// The end time and the sync duration of each recent commit.
     commits: VecDeque<(Instant, Duration)>,
+    /// The durations of the last two probes.
+    probes: [Duration; 2],
     is_slow: bool,
     /// The cluster's entries and their number at `reached_at`, when this host reached its previous goal.
     goal: (VersionVector, u64),
@@ -49,6 +51,7 @@ impl Monitor {
             busy: None,
             probe_late: None,
             commits: VecDeque::with_capacity(COMMITS),
+            probes: [Duration::MAX; 2],
             is_slow: false,
             goal: (VersionVector::new(), 0),
             reached_at: now,
@@ -82,6 +85,10 @@ impl Monitor {
 
     pub(crate) fn on_probe_late(&mut self, now: Instant) {
         self.probe_late.get_or_insert(now);
+    }
+
+    pub(crate) fn on_probed(&mut self, took: Duration) {
+        self.probes = [self.probes[1], took];
     }
 
     pub(crate) fn on_probe_done(&mut self) {
@@ -129,7 +136,10 @@ impl Monitor {
         self.full_until.take_if(|until| now >= *until);
         let commit = self.commit_time(now);
         let max = if self.is_slow { limits::COMMIT_SLOW / 2 } else { limits::COMMIT_SLOW };
-        self.is_slow = commit >= max;
+        // The commits of an import are slow on any disk, and a quiet site has no later ones. So the probe must agree. It syncs
+        // once, and a commit up to twice.
+        let is_confirmed = self.probes.iter().all(|took| *took >= max / 2) || self.busy_for(now) > limits::COMMIT_HANGS;
+        self.is_slow = commit >= max && is_confirmed;
         let (heard_at, heard) = &self.heard;
         HostHealth {
             disk_free: self.disk_free,
@@ -191,6 +201,18 @@ mod tests {
         assert_eq!(busy, [false; 8], "a machine that is busy for a moment");
         assert!(slow_after(&mut monitor, 10_000, &[900; 9])[8]);
         assert_eq!(slow_after(&mut monitor, 20_000, &[2; 9]), [[true; 4].as_slice(), &[false; 5]].concat());
+    }
+
+    #[test]
+    fn slow_commits_are_an_alarm_only_while_the_probe_is_slow_too() {
+        let mut monitor = Monitor::new(at(0).mono);
+        monitor.on_probed(Duration::from_micros(300));
+        assert_eq!(slow_after(&mut monitor, 0, &[109; 9]), [false; 9], "large batches");
+        let alarms = [49, 50, 50, 25, 24].map(|ms| {
+            monitor.on_probed(Duration::from_millis(ms));
+            monitor.report(at(10_000).mono, Vec::new()).is_slow
+        });
+        assert_eq!(alarms, [false, false, true, true, false]);
     }
 
     #[test]

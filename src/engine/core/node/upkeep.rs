@@ -19,6 +19,7 @@ impl Node {
         match upkeep {
             Upkeep::ProbeLate => self.monitor.on_probe_late(now.mono),
             Upkeep::ProbeDone => self.monitor.on_probe_done(),
+            Upkeep::Probed(took) => self.monitor.on_probed(took),
             Upkeep::Measured(time) => self.steady_clock = SteadyClock::new(now, time),
             Upkeep::Refilling => self.on_replacement(now.mono, Replacement::Refilling),
             Upkeep::Salvaging => self.on_replacement(now.mono, Replacement::Salvaging),

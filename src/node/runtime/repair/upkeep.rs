@@ -45,6 +45,8 @@ pub(in crate::runtime) struct Checks {
     /// `None` while another process is the writer.
     scrub: Option<Scrub>,
     round: u64,
+    /// How long the probe write has taken, until the node has that.
+    probed: Option<Duration>,
     next_pass: u64,
     is_nearly_full: bool,
     /// Whether the last round has left rows to pack.
@@ -65,6 +67,7 @@ impl Checks {
             history,
             scrub: None,
             round: 0,
+            probed: None,
             next_pass: 0,
             is_nearly_full: false,
             is_packing: false,
@@ -91,6 +94,9 @@ impl Checks {
             };
             let result;
             (result, self) = ended.ok()?;
+            if let Some(took) = self.probed.take() {
+                send(Upkeep::Probed(took)).await.ok()?;
+            }
             match (std::mem::replace(&mut is_late, result.is_err()), result) {
                 (true, Ok(())) => send(Upkeep::ProbeDone).await.ok()?,
                 (false, Err(error)) => {
@@ -118,7 +124,9 @@ impl Checks {
         let mut scrub = self.scrub.take().unwrap_or_else(|| Scrub::load(&folder));
         if self.round.is_multiple_of(limits::PROBE_INTERVAL.as_secs()) {
             scrub.held = held_by(&self.store).unwrap_or(scrub.held);
+            let begun = tokio::time::Instant::now();
             scrub.save(&folder).or_else(|error| if is_disk_failure(&error) { Err(error) } else { Ok(()) })?;
+            self.probed = Some(begun.elapsed());
         }
         if self.round >= self.next_pass && is_intact {
             let mut walk = Walk::On;
