@@ -447,7 +447,7 @@ async fn an_export_of_version_15_keeps_its_lock() {
     assert!(cluster.gaggle(&["export"]).await.out.contains("suspension_lock"));
 }
 
-const FEDERATING: [&str; 3] = ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt"];
+const FEDERATING: [&str; 4] = ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt", "host-83fa67d8.txt"];
 
 /// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.
 async fn check_federation(cluster: &Cluster) {

@@ -2,11 +2,11 @@
 
 import json
 
-from .site import ACTOR, HOST, REMOTE
+from . import filters, moderation
+from .site import ACTOR, HOST, PASSWORD, REMOTE
 
-PASSWORD = "correct+horse"
 # The suspended member's account was stolen. Staff and other users act on `other` and `sam`.
-USERS = ["admin", "moderator", "member", "suspended", "other", "sam", "pat", "gone"]
+USERS = ["member", "suspended", "other", "sam", "pat", "gone"]
 
 
 def activity(kind, number, object, inbox="/inbox"):
@@ -19,7 +19,7 @@ def note(number, text, **more):
     return head | {"to": to, "tag": [{"type": "Mention", "href": "{uri}"}], "published": "2026-12-30T11:00:00Z"} | more
 
 
-# Each line has a role, the name for the response's id (or `-`) and a request. `NAME:A:B` names another field.
+# These are lines for `Site.run`. Those of OWN lack the role.
 OWN = """
 upload POST v1/media PICTURE
 post POST v1/statuses status=tea+for+@other+%23tea
@@ -31,8 +31,6 @@ filter POST v2/filters title=Chess&context[]=home
 keyword POST v2/filters/{filter}/keywords keyword=rook
 """
 SHARED = f"""
-admin - POST gaggle/admin/offer
-admin - PUT gaggle/admin/roles/{{moderator.id}} role=moderator
 remote - {activity("Follow", 1, "{uri}")}
 remote - {activity("Create", 1, note(1, "from afar"))}
 member remote_id GET v1/accounts/lookup?acct=sam@{REMOTE}
@@ -78,9 +76,6 @@ admin - POST gaggle/admin/invites note=for+kim
 admin invite:invites:0:id GET gaggle/admin/invites
 admin domain_blocks POST v1/admin/domain_blocks domain=spam.example&severity=suspend
 admin domain_allows POST v1/admin/domain_allows domain=friend.example
-"""
-# Release 2a59f548 lacks these routes.
-OPTIONAL = """
 admin ip_blocks POST v1/admin/ip_blocks ip=192.0.2.0/24&severity=sign_up_block
 admin email_domain_blocks POST v1/admin/email_domain_blocks domain=junk.example
 admin canonical_email_blocks POST v1/admin/canonical_email_blocks email=junk@mail.example
@@ -89,32 +84,20 @@ suspended strike:strikes:0:id GET gaggle/standing
 """
 
 
+def establish(site):
+    moderation.establish(site)
+    site.sign_up(USERS)
+
+
 def populate(site):
-    def call(role, request):
-        response = site.send(role, request)
-        assert response["status"] in (200, 202), (role, request, response)
-        return response["body"]
-
-    def run(lines):
-        for role, name, request in (line.split(" ", 2) for line in lines if line):
-            value, (name, *keys) = call(role, request), name.split(":")
-            if name != "-":
-                for key in keys or ["id"]:
-                    value = value[int(key) if key.isdigit() else key]
-                site.names[f"{role}.{name}"] = value.removeprefix(f"http://{HOST}")
-
-    for user in USERS:
-        name = {"admin": "ada", "moderator": "moe"}.get(user, user)
-        call("visitor", f"POST /signup username={name}&password={PASSWORD}")
-        site.names[f"{user}.cookie"] = site.last_cookie
-        site.names[f"{user}.id"] = call(user, "GET v1/accounts/verify_credentials")["id"]
+    call, run = site.call, site.run
+    moderation.populate(site)
+    filters.populate(site)
     uri = call("member", "GET v1/accounts/verify_credentials")["uri"]
     site.names |= {"uri": uri, "actor": uri.removeprefix(f"http://{HOST}")}
     site.names["boxes"] = site.wait_for("remote", "GET {actor}")["inbox"].split(HOST)[1].removesuffix("/inbox")
     run(f"{role} {line}" for role in ("member", "suspended") for line in OWN.strip().splitlines())
     run(SHARED.splitlines())
-    if site.send("member", "GET gaggle/standing")["status"] == 200:
-        run(OPTIONAL.splitlines())
 
     # Pat also has a second browser, and an app with the name of one.
     login = f"username=pat&password={PASSWORD}"

@@ -6,8 +6,9 @@ A recording contains its requests, so a change here or in the list of routes aff
 import re
 from pathlib import Path
 
-from .population import PASSWORD, activity, note
-from .site import ACTOR, HOST
+from . import filters, moderation
+from .population import activity, note
+from .site import ACTOR, HOST, PASSWORD
 
 ROUTES = Path(__file__).resolve().parents[2] / "api/routes/documented.txt"
 ROLES = ["visitor", "remote", "suspended", "member", "moderator"]
@@ -23,6 +24,7 @@ IDS = {
     "v1/filters": "old_filter",
     "/statuses/": "post",
     "/media/": "upload",
+    "/waves/": "moderator.prize",
     "/polls/": "other.poll",
     "/removed/": "other.reply",
     # An approval would end the suspension.
@@ -38,6 +40,7 @@ OTHER_PLACEHOLDERS = {
     "{tag}": "tea",
     "{kind}/{unknown}": "tags/tea",
     "{bob}": "{other.id}",
+    "left_out/{account}": "left_out/{stranger1.id}",
     "{bobby}": "{sam.id}",
     "{gone}": "{gone.id}",
     "{quote}": "{other.quote}",
@@ -123,6 +126,15 @@ suspended DELETE gaggle/account current_password={PASSWORD}
 pat DELETE gaggle/account current_password=battery+staple
 member POST /logout
 """
+# The site rejects the word `Buße`. These mentions come last, so that only one response depends on which of them arrive.
+TO_READER = {"tag": [{"type": "Mention", "href": f"http://{HOST}{{reader.actor}}"}]}
+REJECTED_WORDS = f"""
+remote {activity("Create", 3, note(3, "Er tut Buße", **TO_READER))}
+remote {activity("Create", 4, note(4, "Heute fahren keine Busse", **TO_READER))}
+remote {activity("Create", 5, note(5, "Heute fahren keine Bahnen", **TO_READER))}
+reader WAIT v1/notifications Bahnen
+reader GET v1/notifications?account_id={{remote_id}}
+"""
 
 
 def first_match(table, route):
@@ -151,6 +163,9 @@ def requests():
             yield from ((role, request) for role in ROLES + staff)
             yield from ((role, variant) for variant in variants for role in staff or ["member"])
 
+    def lines(text):
+        return (tuple(line.split(" ", 1)) for line in text.splitlines() if line)
+
     reads = [route for route in routes() if route[0].startswith("GET")] + [(f"GET {path}", []) for path in READS]
     writes = [route for route in routes() if not route[0].startswith("GET")]
     # What ends a thing comes after all other writes to it, and the longest paths are the parts of other things.
@@ -159,10 +174,14 @@ def requests():
     # The gateway's caches last a few seconds.
     effects = [("visitor", "WAIT 6"), *(("admin" if "admin/" in read else "member", read) for read, _ in reads)]
     return [
+        *moderation.CATCH_UP,
+        *moderation.READS,
+        *filters.READS,
         *for_all_roles(reads),
+        *lines(moderation.SEQUENCES),
         *((role, request) for request in ACTIVITIES for role in ("visitor", "remote")),
         *for_all_roles(route for route in writes if not is_final(route[0])),
         *effects,
         *for_all_roles(endings),
-        *(tuple(line.split(" ", 1)) for line in SEQUENCES.strip().splitlines()),
+        *lines(SEQUENCES + REJECTED_WORDS),
     ]

@@ -26,8 +26,18 @@ TOPOLOGY = f"""
 cluster = "club"
 host = [{{ name = "a", process = [{{ id = "A", role = "worker", addr = "127.0.0.1:6001", http = "{HOST}" }}] }}]
 outbound.allow_private = true
-federation = {{ enabled = true, allow_http = true }}
+federation.enabled = true
+federation.allow_http = true
 """
+# A new site. Its fixture keeps the lines that it adds to the topology, so a change affects only later recordings.
+EMPTY = """
+text names.json
+ {}
+text added.toml
+ moderation.hold_waves = true
+ federation.reject_words = "Buße"
+"""
+PASSWORD = "correct+horse"
 HEADERS = ["content-type", "link", "location", "cache-control", "access-control-allow-origin"]
 
 
@@ -79,18 +89,23 @@ class Remote:
 class Site:
     """Runs a program from a date on. `names` has the values of the requests' placeholders, and the credentials."""
 
-    def __init__(self, program, remote, date, fixture="text names.json\n {}\n"):
+    def __init__(self, program, remote, date, fixture=EMPTY):
         self.remote, self.offset, self.temporary = remote, round(date - time.time()), tempfile.TemporaryDirectory()
         self.folder = Path(self.temporary.name)
         unpack(fixture, self.folder)
         self.names = json.loads((self.folder / "names.json").read_text())
-        (self.folder / "topology.toml").write_text(TOPOLOGY)
+        added = self.folder / "added.toml"
+        (self.folder / "topology.toml").write_text(TOPOLOGY + (added.read_text() if added.exists() else ""))
         library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
         clock = {"LD_PRELOAD": library, "FAKETIME": f"{self.offset:+}", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-        command = [os.path.abspath(program), "up", "--json", "--log", "error", "--topology", "topology.toml"]
         # Without a PATH it finds no ffmpeg, on which its list of media types depends.
         environment = clock | {"GAGGLE_HOME": self.folder, "PATH": self.folder, "FAKETIME_DISABLE_SHM": "1"}
-        self.up = subprocess.Popen(command, cwd=self.folder, env=environment, stdout=subprocess.PIPE)
+        self.program, self.environment = os.path.abspath(program), environment
+        self.up = self.command("up", "--log", "error")
+
+    def command(self, *arguments):
+        command = [self.program, *arguments, "--json", "--topology", "topology.toml"]
+        return subprocess.Popen(command, cwd=self.folder, env=self.environment, stdout=subprocess.PIPE)
 
     def __enter__(self):
         assert b'"ready":true' in self.up.stdout.readline()
@@ -109,18 +124,42 @@ class Site:
         self.stop()
         (self.folder / "names.json").write_text(json.dumps(self.names, indent=0))
         stored = sorted(path for name in ("store", "media") for path in (self.folder / "data/a" / name).rglob("*"))
-        return "\n".join(pack(self.folder, stored, [self.folder / "names.json"])) + "\n"
+        texts = [self.folder / "names.json", self.folder / "added.toml"]
+        return "\n".join(pack(self.folder, stored, texts, compress=True)) + "\n"
 
-    def wait_for(self, role, request):
+    def call(self, role, request):
+        response = self.send(role, request)
+        assert response["status"] in (200, 202, None), (role, request, response)
+        return response.get("body")
+
+    def run(self, lines):
+        """Each line has a role, the name for the response's id (or `-`) and a request. `NAME:A:B` names a field."""
+        for role, name, request in (line.split(" ", 2) for line in lines if line):
+            value, (name, *keys) = self.call(role, request), name.split(":")
+            if name != "-":
+                for key in keys or ["id"]:
+                    value = value[int(key) if key.isdigit() else key]
+                self.names[f"{role}.{name}"] = value.removeprefix(f"http://{HOST}")
+
+    def sign_up(self, roles):
+        for role in roles:
+            name = {"admin": "ada", "moderator": "moe"}.get(role, role)
+            self.call("visitor", f"POST /signup username={name}&password={PASSWORD}")
+            self.names[f"{role}.cookie"] = self.last_cookie
+            self.run([f"{role} id GET v1/accounts/verify_credentials"])
+
+    def wait_for(self, role, request, pattern=""):
         for _ in range(600):
-            if (response := self.send(role, request))["status"] == 200:
+            response = self.send(role, request)
+            if response["status"] == 200 and re.search(pattern, json.dumps(response["body"])):
                 return response["body"]
             time.sleep(0.2)
-        raise AssertionError(f"{request}: {response}")
+        raise AssertionError(f"{request} {pattern}: {response}")
 
     def send(self, role, request):
-        """Sends `METHOD PATH [BODY]`. The body is a form, an activity or `PICTURE`. `WAIT SECONDS` sends nothing.
+        """Sends `METHOD PATH [BODY]`. The body is a form, an activity or `PICTURE`.
 
+        `WAIT SECONDS` sends nothing. `WAIT PATH PATTERN` reads a path until its JSON matches a regular expression.
         `{name}` is the role's own value of that name, or else the member's, or else the site's.
         """
 
@@ -130,7 +169,10 @@ class Site:
 
         method, path, *text = re.sub(r"\{([\w.]+)\}", value, request).split(" ", 2)
         if method == "WAIT":
-            time.sleep(float(path))
+            if text:
+                self.wait_for(role, f"GET {path}", *text)
+            else:
+                time.sleep(float(path))
             return {"status": None}
         path = path if path.startswith("/") else f"/api/{path}"
         kind, body = encode("".join(text))
