@@ -23,6 +23,8 @@ use gaggle_protocol::model::media::files::FileHash;
 
 /// The name of the folder in a host's data folder.
 const FOLDER: &str = "media";
+/// The file that the maintainer locks. It is never written, so it keeps its first date.
+const MAINTAINER: &str = "maintainer";
 /// The name of the cache of a bucket, in the media folder. It has the same layout.
 const CACHE: &str = "cache";
 /// A cached file's time of last use is this precise, so that most reads write nothing.
@@ -124,12 +126,18 @@ fn content_through(mut file: &File, reader: impl io::Read) -> io::Result<Content
 pub(crate) struct Draft {
     file: NamedTempFile,
     hasher: blake3::Hasher,
+    may_use_reserve: bool,
 }
 
 impl Draft {
     /// An empty draft in a folder.
     pub(crate) fn new(folder: &Path) -> io::Result<Self> {
-        Ok(Self { file: NamedTempFile::new_in(folder)?, hasher: blake3::Hasher::new() })
+        Ok(Self { file: NamedTempFile::new_in(folder)?, hasher: blake3::Hasher::new(), may_use_reserve: false })
+    }
+
+    /// An empty draft for a restore, which must succeed on any disk that has held the same files.
+    pub(crate) fn in_reserve(disk: &Disk) -> io::Result<Self> {
+        Ok(Self { may_use_reserve: true, ..Self::new(&disk.temporary_in_reserve()?)? })
     }
 
     /// Adds bytes at the end.
@@ -140,7 +148,9 @@ impl Draft {
         if before / SYNC_BYTES < self.hasher.count() / SYNC_BYTES {
             self.file.as_file().sync_data()?;
             // Other transfers may have used the space meanwhile.
-            check_space(self.file.path(), 0)?;
+            if !self.may_use_reserve {
+                check_space(self.file.path(), 0)?;
+            }
         }
         Ok(())
     }
@@ -228,7 +238,12 @@ impl Disk {
     /// Makes this process the host's maintainer until the result is dropped, unless another process is.
     pub(crate) fn try_maintain(&self) -> io::Result<Option<File>> {
         create_folder(&self.root)?;
-        try_lock(File::options().append(true).create(true).open(self.root.join("maintainer"))?)
+        try_lock(File::options().append(true).create(true).open(self.root.join(MAINTAINER))?)
+    }
+
+    /// When the folder came into use, or was last copied without its dates.
+    pub(super) fn dated_since(&self) -> Wall {
+        self.root.join(MAINTAINER).metadata().and_then(|file| file.modified()).map_or_else(|_| now(), wall)
     }
 
     /// Moves a temporary file with this hash into place, durably. It replaces an older copy, whose grace period so begins

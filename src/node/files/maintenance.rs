@@ -17,7 +17,6 @@ use tokio::time::{sleep, timeout};
 use super::bucket::Bucket;
 use super::error::FileError;
 use super::handle::Inner;
-use super::ledger::Ledger;
 use super::peers::Peer;
 use super::plan::{self, Survey};
 use super::server::{FileServer, read};
@@ -27,7 +26,7 @@ use super::transfer::{blocking, on_transfer_thread};
 use super::{disk, report};
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
-use gaggle_base::time::micros;
+use gaggle_base::time::{Wall, micros};
 use gaggle_base::topology::Role;
 use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::social::tables::files as references;
@@ -123,14 +122,9 @@ impl FileServer {
         read(&*self.store, |rows| uploads::needed(rows, &[shard], disk::now()))
     }
 
-    async fn new_survey(&self, arrivals: Option<Ledger>) -> io::Result<Survey> {
+    async fn new_survey(&self, begin: fn(&Storage, Wall) -> Survey) -> io::Result<Survey> {
         let measured = self.status.expiry_time().await.measured;
-        self.blocking(move |server| {
-            // Before the ledger, which gets each record first.
-            let arrivals = arrivals.map(|arrivals| arrivals.load(measured));
-            Ok(Survey { arrivals, ledger: server.storage().ledger.load(measured), ..Survey::default() })
-        })
-        .await
+        self.blocking(move |server| Ok(begin(server.storage(), measured))).await
     }
 
     async fn maintain_disk(&self, usage: &watch::Sender<u64>) {
@@ -146,7 +140,7 @@ impl FileServer {
     /// Returns the number of files on the disk and in the cache.
     async fn disk_pass(&self, usage: &watch::Sender<u64>) -> io::Result<u64> {
         let cursor = self.blocking(|server| read(&*server.store, |rows| Meta::load(rows).vector)).await?;
-        let survey = self.new_survey(Some(Ledger::arrivals(&self.storage().disk))).await?;
+        let survey = self.new_survey(Storage::disk_survey).await?;
         let (mut survey, cached) = self.blocking(|server| server.survey_disk(survey)).await?;
         usage.send_if_modified(|last| std::mem::replace(last, survey.usage) != survey.usage);
         let is_compared = self.compare_files(Sign::DiskFiles, &mut survey).await?;
@@ -255,7 +249,7 @@ impl FileServer {
 
     /// Returns the pause before the next pass.
     async fn bucket_pass(&self, bucket: &Bucket, refusals: &mut u32) -> Result<Duration, FileError> {
-        let (mut survey, mut listing) = (self.new_survey(None).await?, bucket.list()?);
+        let (mut survey, mut listing) = (self.new_survey(Storage::bucket_survey).await?, bucket.list()?);
         for shard in 0..=u8::MAX {
             let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
             survey.add_objects(&blocking(move || server.needed(shard)).await?, objects, limits::FILE_GRACE, now);

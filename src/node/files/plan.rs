@@ -113,7 +113,9 @@ pub(crate) struct Survey {
     /// The host's ledger, as it was before the survey.
     pub(crate) ledger: KnownFiles,
     /// When the copies on a disk were stored, as far as that is recorded. An object has that time in its key.
-    pub(crate) arrivals: Option<KnownFiles>,
+    pub(crate) arrivals: KnownFiles,
+    /// When all files on a disk may have got new dates.
+    pub(crate) dated_since: Wall,
     /// The records to add to the ledger.
     pub(crate) renewed: KnownFiles,
     /// A number that changes when a file is uploaded, attached or released.
@@ -128,7 +130,8 @@ impl Survey {
     /// Whether a copy with this date belongs to a history that knows its file until some time. One that has arrived later may
     /// be a lost upload of the same picture.
     fn is_known(&self, hash: FileHash, date: Wall, until: Wall) -> bool {
-        let arrived = self.arrivals.as_ref().map_or(Some(date), |arrivals| arrivals.get(hash));
+        // Earlier releases have recorded no arrivals. There the date keeps a file, unless the whole folder is as new.
+        let arrived = self.arrivals.get(hash).or((self.dated_since <= until).then_some(date));
         arrived.is_none_or(|arrived| arrived.0 <= until.0.saturating_add(micros(limits::TRIM_SKEW_MAX)))
     }
 

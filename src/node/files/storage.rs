@@ -168,10 +168,21 @@ impl Storage {
         blocking(move || storage.disk.scrub(hash).and_then(|()| storage.cache.scrub(hash))).await
     }
 
+    /// Begins a survey of the bucket, at a time of the steady clock. Blocks.
+    pub(super) fn bucket_survey(&self, measured: Wall) -> Survey {
+        Survey { ledger: self.ledger.load(measured), ..Survey::default() }
+    }
+
+    /// The same for the disk.
+    pub(super) fn disk_survey(&self, measured: Wall) -> Survey {
+        // Before the ledger, which gets each record first.
+        let arrivals = Ledger::arrivals(&self.disk).load(measured);
+        Survey { arrivals, dated_since: self.disk.dated_since(), ..self.bucket_survey(measured) }
+    }
+
     /// The files on the disk that the history of a store knows. Blocks.
     pub(crate) fn known_on_disk(&self, store: &dyn Store) -> io::Result<BTreeSet<FileHash>> {
-        let arrivals = Some(Ledger::arrivals(&self.disk).load(Wall(0)));
-        let mut survey = Survey { arrivals, ledger: self.ledger.load(Wall(0)), ..Survey::default() };
+        let mut survey = self.disk_survey(Wall(0));
         let mut known = BTreeSet::new();
         for shard in 0..=u8::MAX {
             let listed = self.disk.list(shard)?;

@@ -64,7 +64,9 @@ pub fn succession(place: &HostPlace, old: &Path, coverage: &Coverage) -> Result<
     let mut beside = (1..u32::MAX).map(|number| old.with_extension(format!("suspect-{number}{extension}")));
     let own_head = |path: &Path| read_head(path).ok().filter(|head| is_of(place, head));
     let Some(reason) = reason else {
-        return Ok(Succession::Replace(beside.take_while(|path| own_head(path).is_some()).collect()));
+        // A suspect store gets here if `old` does not exist.
+        let is_trusted = place.suspicion().all_open().is_empty();
+        return Ok(Succession::Replace(beside.take_while(|path| is_trusted && own_head(path).is_some()).collect()));
     };
     let is_free = |path: &PathBuf| {
         !path.exists() || own_head(path).is_some_and(|head| !unknown.contains(&head.digest.to_string()))

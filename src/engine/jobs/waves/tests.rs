@@ -3,7 +3,9 @@
 mod scenarios;
 
 use super::{WaveDetector, window};
+use crate::replica::rows::{RowsMut, Table};
 use crate::service::testing::scale::{OPERATOR, Site, name, private, register, relate, text, user};
+use crate::social::waves::rules;
 use crate::social::waves::{payload::Content, sketch};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
@@ -57,6 +59,18 @@ fn five_newcomers_make_a_wave_whichever_detector_saw_the_first_four() {
     assert!(writes(&site).is_empty(), "a successor repeats nothing");
     site.run(0, relate(Collection::Follow, 14));
     assert_eq!(detect(&mut site), [[4, 4]]);
+}
+
+#[test]
+fn new_rules_complete_the_list_of_a_wave_and_begin_none_from_earlier_posts() {
+    let mut site = site();
+    say(&mut site, 10..15, SPAM);
+    assert_eq!(detect(&mut site), [[5, 5]]);
+    say(&mut site, 15..17, SPAM);
+    say(&mut site, 17..25, "https://poll.example/when");
+    site.host.rows.delete(Table::Meta, rules::SINCE);
+    say(&mut site, 25..26, "https://poll.example/when");
+    assert_eq!(detect(&mut site), [[7, 7]]);
 }
 
 #[test]

@@ -16,8 +16,6 @@ const NAMING_PARAMETERS: [&str; 7] = ["id", "list", "p", "q", "t", "title", "v"]
 /// The digits of a telephone number, and the characters of a wallet's address.
 const PHONE_DIGITS_MIN: usize = 9;
 const WALLET_CHARS_MIN: usize = 26;
-/// The digits of a telephone number without an area code.
-const LOCAL_PHONE_DIGITS_MIN: usize = 7;
 
 /// What is examined of a post.
 #[derive(Default)]
@@ -120,11 +118,12 @@ fn telephone_number(series: &str) -> Option<String> {
     let is_year = |group: &&str| {
         group.chars().count() == 4 && group.parse().ok().is_none_or(|year| (1_900..2_100).contains(&year))
     };
-    let is_date = groups.iter().any(is_year) && groups.iter().all(|group| matches!(group.chars().count(), 1 | 2 | 4));
+    let is_part_of_date =
+        |group: &&str| matches!(group.chars().count(), 1 | 2 | 4) && group.parse().unwrap_or(0) < 2_400;
+    let is_date = groups.iter().any(is_year) && groups.iter().all(is_part_of_date);
     let digits = groups.concat();
-    let count = digits.chars().count();
-    // Amounts and ranges are mostly round, or are grouped in threes.
+    // Without an area code it looks like `555 0142`. Ranges of times and amounts do too, but are mostly round.
     let is_local =
-        count >= LOCAL_PHONE_DIGITS_MIN && matches!(groups[..], [_, last] if last.len() == 4 && !last.ends_with('0'));
-    (!is_date && (count >= PHONE_DIGITS_MIN || is_local)).then_some(digits)
+        matches!(groups[..], [first, last] if first.len() == 3 && last.len() == 4 && !last.ends_with(['0', '5']));
+    (!is_date && (digits.chars().count() >= PHONE_DIGITS_MIN || is_local)).then_some(digits)
 }

@@ -2,7 +2,7 @@
 //!
 //! A release may count other things as a payload than the one before it. If it judged old posts again, an upgrade would
 //! return held insults to their victim, and hold messages that were delivered. So a host notes when these rules first wrote to
-//! its store. An earlier post is held exactly if a wave lists it, and the detector does not read it.
+//! its store. An earlier post is held exactly if a wave lists it, and it begins no new wave.
 //!
 //! The note is local. A host that joins later relies on the lists for more posts, which gives the same results.
 
@@ -12,7 +12,7 @@ use gaggle_base::capability;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The key of the note in Meta. Raise its number whenever a post may get other features than before.
-const SINCE: &[u8] = b"wave rules 3";
+pub(crate) const SINCE: &[u8] = b"wave rules 3";
 
 /// The first timestamp of the posts that the present rules judge.
 pub(super) fn since(rows: &dyn Rows) -> Hlc {

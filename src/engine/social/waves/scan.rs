@@ -28,21 +28,26 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
     let mut scan = Scan { is_holding: hold::is_on(view), ..Scan::default() };
     let (mut contacts, mut shared) = (Vec::new(), Vec::new());
     let since = rules::since(view.rows);
+    let mut earlier = Vec::new();
     let is_recent = |entry: &Entry| {
         entry::backdated(entry).is_none() && now.0.saturating_sub(newcomers.date(entry.hlc).0) <= micros(stored::WINDOW)
     };
     for (count, record) in LogReader::between(view.rows, &from, view.upto).take(ENTRIES_MAX).enumerate() {
         reached.raise(record.id.origin, record.id.seq);
         if let Some(entry) = entry::parse::<Payload>(&record.bytes).ok().filter(is_recent) {
-            if entry.hlc >= since {
-                contacts.extend(contact_in(view, &newcomers, &entry));
-            }
+            let found = if entry.hlc >= since { &mut contacts } else { &mut earlier };
+            found.extend(contact_in(view, &newcomers, &entry));
             shared.extend(shared_in(view, &newcomers, &entry));
         }
         scan.has_more = count + 1 == ENTRIES_MAX;
     }
     scan.next = Cursor { reached, has_caught_up: cursor.has_caught_up || !scan.has_more };
-    for group in if contacts.is_empty() { Vec::new() } else { stored::groups(view) } {
+    for group in if contacts.is_empty() && earlier.is_empty() { Vec::new() } else { stored::groups(view) } {
+        // The last posts of a wave before an upgrade were held as they arrived, but may not be on its list yet.
+        if earlier.iter().any(|one| group.covers(one)) {
+            let listed = group.members(view).last().map(|(at, _)| *at);
+            contacts.extend(earlier.extract_if(.., |one| group.covers(one) && Some(one.at) > listed));
+        }
         if !cursor.has_caught_up && contacts.iter().any(|one| group.covers(one)) {
             let recorded = group.members(view);
             contacts.retain(|one| !recorded.contains(&(one.at, one.author)));

@@ -46,6 +46,21 @@ fn needs_rule(mutant: Mutant, script: impl Fn(&mut World)) {
 }
 
 #[test]
+fn a_late_date_keeps_a_file_only_if_it_has_no_arrival_and_its_folder_was_not_copied() {
+    use crate::files::plan::{KnownFiles, Survey};
+    let hash = gaggle_protocol::model::media::files::FileHash([1; 32]);
+    let hour = |hours: u64| gaggle_base::time::Wall(hours * 3_600_000_000);
+    for (arrived, dated_since, is_known) in [(Some(2), 1, true), (Some(9), 9, false), (None, 9, true), (None, 1, false)]
+    {
+        let arrivals = arrived.map(|hours| KnownFiles::of(hash, hour(hours))).unwrap_or_default();
+        let mut survey =
+            Survey { arrivals, dated_since: hour(dated_since), unknown: [(hash, hour(9))].into(), ..Survey::default() };
+        survey.explain(&[hash], &[Some(hour(2))]);
+        assert_eq!(survey.unknown.is_empty(), is_known, "{arrived:?} {dated_since}");
+    }
+}
+
+#[test]
 fn an_upload_expires_on_one_side_while_the_other_has_posted_it() {
     let script = |asked: &'static [usize]| {
         move |world: &mut World| {

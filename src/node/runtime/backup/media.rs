@@ -99,8 +99,7 @@ pub(super) fn restore(
         }
         let Some((hash, bytes)) = part else { continue };
         install(current.take_if(|(last, _)| *last != hash))?;
-        let mut draft =
-            current.take().map_or_else(|| Draft::new(&storage.disk.temporary(0)?), |(_, draft)| Ok(draft))?;
+        let mut draft = current.take().map_or_else(|| Draft::in_reserve(&storage.disk), |(_, draft)| Ok(draft))?;
         draft.append(&bytes)?;
         current = Some((hash, draft));
     }

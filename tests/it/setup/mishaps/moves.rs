@@ -175,6 +175,8 @@ async fn after_a_restore_the_timer_keeps_the_old_files_and_saves_the_new_writes(
         assert_fails(&site.first().gaggle(timer).await, 1, "Sat.backup stays");
         assert!(String::from_utf8_lossy(&fs::read(&beside).unwrap()).contains(text));
     }
+    fs::remove_file(home.join("Sat.backup")).unwrap();
+    site.first().gaggle("backup create Sat.backup --supersedes Sat.backup").await.json();
     site.first().gaggle("backup verify Sat.suspect-1.backup").await.json();
     site.first().gaggle("store accept --yes").await.json();
     site.first().gaggle(timer).await.json();
