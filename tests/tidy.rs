@@ -378,6 +378,26 @@ fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
+/// Otherwise `cargo test` would compile the program and most of its dependencies a second time.
+#[test]
+fn cargo_dev_and_cargo_test_give_each_crate_the_same_features() {
+    let crates = |arguments: &str| {
+        let mut tree = std::process::Command::new(env!("CARGO"));
+        tree.args(["tree", "--frozen", "--prefix=none", "--format={p} {f}"]).args(arguments.split(' '));
+        let output = tree.current_dir(root()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let text = String::from_utf8(output.stdout).unwrap();
+        let lines = text.lines().filter(|line| !line.starts_with("gaggle-testkit"));
+        std::collections::BTreeSet::from_iter(lines.map(|line| line.trim_end_matches(" (*)").to_owned()))
+    };
+    let in_tests = crates("--edges=normal,build,dev");
+    let in_dev = crates("--edges=normal,build --features=gaggle-testkit/as-in-tests");
+    let different = Vec::from_iter(in_dev.difference(&in_tests));
+    assert!(different.is_empty(), "extend `as-in-tests` in tests/kit/Cargo.toml, which differs for {different:#?}");
+    let has_test_code = |line: &String| line.contains("test-util") || line.ends_with("testing");
+    assert_eq!(crates("--edges=normal,build").into_iter().find(has_test_code), None, "a release gets test code");
+}
+
 #[test]
 fn the_source_is_tidy() {
     let mut findings = Vec::new();

@@ -209,6 +209,16 @@ impl Output {
         self.notice_at(Level::INFO, code, message);
     }
 
+    /// Says that this build is slow, if it is the one that the tests use.
+    pub(crate) fn notice_if_unoptimised(self) {
+        if cfg!(debug_assertions) {
+            self.notice(
+                "unoptimised",
+                "this build is not optimised; for real use and for figures, use `cargo run --release`",
+            );
+        }
+    }
+
     /// Like [`Self::notice`], with a level for the journal.
     pub(crate) fn notice_at(self, level: Level, code: &str, message: &str) {
         self.error_line(level, json!({"notice": code, "message": message}), &format!("gaggle: {}", escape(message)));

@@ -14,8 +14,7 @@ struct Shell(Child);
 impl Shell {
     /// Starts in a folder that looks like a built repository, but has the cluster's ports.
     async fn start(cluster: &Cluster) -> Self {
-        for (file, name) in
-            [(cli::binary().into(), "target/release/gaggle"), (cluster.topology(), "topology/lenss.toml")]
+        for (file, name) in [(cli::binary().into(), "target/debug/gaggle"), (cluster.topology(), "topology/lenss.toml")]
         {
             std::fs::create_dir_all(cluster.path(name).parent().unwrap()).unwrap();
             std::os::unix::fs::symlink(file, cluster.path(name)).unwrap();

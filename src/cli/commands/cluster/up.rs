@@ -77,6 +77,7 @@ impl CliCommand for Up {
     /// An interruption ends the children first.
     fn run(self, context: &Context) -> Result<(), Failure> {
         let log = self.log.filter()?;
+        context.output.notice_if_unoptimised();
         if self.demo {
             return on_one_thread(demo::run(context.output));
         }

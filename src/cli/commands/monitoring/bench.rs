@@ -53,6 +53,7 @@ pub(crate) struct Bench {
 
 impl CliCommand for Bench {
     fn run(self, context: &Context) -> Result<(), Failure> {
+        context.output.notice_if_unoptimised();
         // A single client would migrate between threads, which would distort its latency.
         let run = if self.clients == 1 { on_one_thread } else { on_all_cores };
         run(self.measure_and_print(context))

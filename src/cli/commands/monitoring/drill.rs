@@ -33,6 +33,7 @@ impl CliCommand for Drill {
         let plan =
             Plan { fault: self.fault, times: self.times, clients: self.clients, timeout: context.options.timeout };
         let output = context.output;
+        output.notice_if_unoptimised();
         on_all_cores(async {
             let work = async |cluster: &mut Cluster| Ok(drill::run(cluster, &plan, &output).await?);
             let report = with_cluster(context, work, |report| report.totals.is_clean()).await?;
