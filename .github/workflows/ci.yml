@@ -1,7 +1,10 @@
 # Runs everything that a change must pass.
 name: ci
 
-on: pull_request
+on:
+  pull_request:
+  push:
+    branches: [main]
 
 permissions:
   contents: read
@@ -34,6 +37,11 @@ jobs:
           curl --fail --silent --show-error --output /tmp/rustup-init https://sh.rustup.rs
           sh /tmp/rustup-init -y --default-toolchain "$rust" --profile minimal --component clippy,rustfmt
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+      # Keeps the compiled dependencies. Pull requests read the cache of main.
+      - uses: Swatinem/rust-cache@v2
+        with:
+          save-if: ${{ github.ref == 'refs/heads/main' }}
+          cache-on-failure: true
       # .ci/install gets Garage, cargo-deny and actionlint with it.
       - uses: mamba-org/setup-micromamba@v2
         with:
