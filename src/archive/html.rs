@@ -1,14 +1,15 @@
 //! Converts the HTML of an archived post to plain text.
 
-use html5gum::{Token, Tokenizer};
+use html5gum::Token;
 
 use super::old_post::host_of;
+use gaggle_federation::html::fragment_tokens;
 
 /// The text of a post's HTML. A mention gets the domain of its link, and any other link whose label hides it is spelled out.
 pub(super) fn to_text(html: &str) -> String {
     // The open link's target, and where its label starts.
     let (mut text, mut link) = (String::new(), None::<(String, usize)>);
-    for token in Tokenizer::new(html).flatten() {
+    for token in fragment_tokens(html) {
         if let Token::String(string) = &token {
             text += &String::from_utf8_lossy(&string.value);
         } else if let Token::StartTag(tag) = &token {

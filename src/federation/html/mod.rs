@@ -9,6 +9,7 @@ mod normalise;
 #[cfg(test)]
 mod tests;
 mod text;
+mod tokens;
 
 use std::sync::LazyLock;
 
@@ -16,6 +17,7 @@ use crate::limits::HTML_BYTES_MAX;
 pub(crate) use markdown::from_markdown;
 pub use text::{alternate, escape, related, to_text};
 pub(crate) use text::{from_text, is_language_tag, line, plain};
+pub use tokens::{fragment_tokens, page_tokens};
 
 static CLEANER: LazyLock<ammonia::Builder<'static>> = LazyLock::new(|| {
     let mut cleaner = ammonia::Builder::empty();

@@ -2,9 +2,10 @@
 //!
 //! The output is escaped as `ammonia` escapes it and already has the attributes that `ammonia` adds, so its size is final.
 
-use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use html5gum::{StartTag, Token};
 
 use super::text::{attribute, escape, escape_char, is_language_tag, number};
+use super::tokens::page_tokens;
 use crate::limits::HTML_DEPTH_MAX;
 use crate::origin::http_url;
 
@@ -60,11 +61,9 @@ const PARAGRAPHS: [&str; 19] = [
 ];
 
 pub(super) fn normalise(html: &str, bytes_max: usize) -> String {
-    let mut emitter = DefaultEmitter::default();
-    emitter.naively_switch_states(true);
     let mut writer = Writer { out: String::new(), open: Vec::new(), bytes_max };
     let mut hidden = None;
-    for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
+    for token in page_tokens(html) {
         let written = match (token, hidden) {
             (Token::EndTag(tag), Some(name)) if find(&HIDDEN, &tag.name) == Some(name) => {
                 hidden = None;

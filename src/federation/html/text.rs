@@ -1,6 +1,8 @@
 //! Plain text: from HTML, to HTML, and without control characters.
 
-use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use html5gum::{StartTag, Token};
+
+use super::tokens::{fragment_tokens, page_tokens};
 
 /// Escapes text for use as HTML content or in a double-quoted attribute.
 pub fn escape(text: &str) -> String {
@@ -39,7 +41,7 @@ fn numbering(list: &StartTag<()>, length: i32) -> Option<(i32, i32)> {
 /// The number of items in each list, in the order of their starts.
 fn list_lengths(html: &str) -> Vec<i32> {
     let (mut lengths, mut open) = (Vec::new(), Vec::new());
-    for token in Tokenizer::new(html).flatten() {
+    for token in fragment_tokens(html) {
         if let Token::StartTag(tag) = &token {
             match (tag.name.as_slice(), open.last()) {
                 (b"ol" | b"ul", _) => {
@@ -84,7 +86,7 @@ pub fn to_text(html: &str) -> String {
     // The next number and the step of each open list, and where the marker of the last item ends.
     let (mut lists, mut marker_end) = (Vec::<Option<(i32, i32)>>::new(), 0);
     let mut lengths = std::iter::once_with(|| list_lengths(html)).flatten();
-    for token in Tokenizer::new(html).flatten() {
+    for token in fragment_tokens(html) {
         if let Token::String(string) = &token {
             let string = String::from_utf8_lossy(&string.value);
             if pre_depth > 0 { text += &string } else { push_collapsed(&string, &mut text) }
@@ -191,9 +193,7 @@ pub fn alternate(page: &str, is_wanted: fn(&str) -> bool) -> Option<String> {
 }
 
 fn related_tags(page: &str, relation: &str) -> impl Iterator<Item = StartTag<()>> {
-    let mut emitter = DefaultEmitter::default();
-    emitter.naively_switch_states(true);
-    Tokenizer::new_with_emitter(page, emitter).flatten().filter_map(move |token| {
+    page_tokens(page).filter_map(move |token| {
         let Token::StartTag(tag) = token else { return None };
         let is_related = attribute(&tag, "rel")?.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(relation));
         (is_related && matches!(tag.name.as_slice(), b"a" | b"link")).then_some(tag)

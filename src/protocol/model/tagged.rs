@@ -3,6 +3,9 @@
 //! A new field takes the next free tag and is an `Option`. It is omitted when it is `None`, so existing bytes keep
 //! their meaning and their canonical form. A reader of a response skips tags that it does not know. A reader of a
 //! request or an entry rejects them ([`decode_exact`]): to ignore a field there could widen an audience.
+//!
+//! The functions here are never inlined. A crate then reuses the instances of its dependencies, instead of compiling the
+//! codec of each type again.
 
 use minicbor::{Decode, Decoder, Encode};
 
@@ -13,6 +16,7 @@ pub const PAGE_RESERVED_MAX: usize = 80;
 
 /// Encodes a value.
 #[expect(clippy::expect_used, reason = "writing to a Vec cannot fail, and our types have no fallible encoder")]
+#[inline(never)]
 pub fn encode<T: Encode<()>>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
     minicbor::encode(value, &mut bytes).expect("a model value has no encoding");
@@ -20,6 +24,7 @@ pub fn encode<T: Encode<()>>(value: &T) -> Vec<u8> {
 }
 
 /// Decodes a value, and skips unknown fields.
+#[inline(never)]
 pub fn decode<'a, T: Decode<'a, ()>>(bytes: &'a [u8]) -> Result<T, String> {
     minicbor::decode(bytes).map_err(|error| error.to_string())
 }

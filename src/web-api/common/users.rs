@@ -40,7 +40,7 @@ pub(crate) async fn find(caller: &Caller, id: &str) -> ApiResult<Profile> {
 /// The profile with this name. A remote one is fetched again first, unless that was done recently.
 pub(crate) async fn refreshed(caller: &Caller, name: String) -> ApiResult<Profile> {
     let profile = caller.client.profile(Some(name)).await?;
-    if !Box::pin(backfill::account(caller, &profile)).await {
+    if !backfill::account(caller, &profile).await {
         return Ok(profile);
     }
     Ok(caller.client.profile(Some(format!("~{}", profile.user))).await?)

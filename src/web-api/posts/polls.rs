@@ -91,7 +91,7 @@ async fn poll_response(caller: &Caller, post: &PostView) -> ApiResult {
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let mut post = find(&caller.client, &id).await?;
-    if Box::pin(backfill::post(&caller, &post)).await {
+    if backfill::post(&caller, &post).await {
         post = find(&caller.client, &id).await?;
     }
     poll_response(&caller, &post).await

@@ -46,11 +46,11 @@ async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)>
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let (post, mut posts) = read(&caller.client, &id).await?;
     let preview = gaggle_web::jobs::preview::of_opened(std::sync::Arc::clone(&caller.gateway), &post);
-    if Box::pin(backfill::thread(&caller, &post, preview)).await {
+    if backfill::thread(&caller, &post, Box::pin(preview)).await {
         posts = read(&caller.client, &id).await?.1;
     }
     let top = ancestors(&post, &posts).into_iter().next();
-    if Box::pin(backfill::ancestors(&caller, top.as_ref().unwrap_or(&post))).await {
+    if backfill::ancestors(&caller, top.as_ref().unwrap_or(&post)).await {
         posts = read(&caller.client, &id).await?.1;
     }
     let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));

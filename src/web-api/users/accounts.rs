@@ -107,7 +107,7 @@ async fn statuses(
     let name = user_ref(&id)?;
     if caller.gateway.federation.is_some() && caller.me().is_ok() {
         let before = page.max_id.0.map(|id| Hlc(id).wall());
-        Box::pin(backfill::profile(&caller, &users::find(&caller, &id).await?, before)).await;
+        backfill::profile(&caller, &users::find(&caller, &id).await?, before).await;
     }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
     let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));

@@ -60,7 +60,7 @@ async fn find(caller: &Caller, site: &Site, text: &str) -> ApiResult<(UserId, St
         Some(handle) => {
             caller.client.profile(Some(handle.username)).await.map(|one| Some(one.user)).map_err(ApiError::from)
         }
-        None => Box::pin(resolve::any(site, text)).await.map(Object::into_account),
+        None => resolve::any(site, text).await.map(Object::into_account),
     };
     let unknown = || ApiError::invalid(format!("There is no account {text}. Write it as name@example.org"));
     let user = found.map_err(|error| if error.is_not_found() { unknown() } else { error })?.ok_or_else(unknown)?;

@@ -2,11 +2,13 @@
 //!
 //! One function resolves every handle: in any case, in Unicode or ASCII, and through any address that WebFinger leads
 //! to the account. A mention of such an address is rewritten to the account's own handle.
+//!
+//! The public futures are boxed, so that the crate of their callers does not compile them again.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use url::Url;
 
 use super::fetch::{Bounds, Fetcher};
@@ -28,34 +30,40 @@ const SUCCESSOR_WAIT: Duration = Duration::from_secs(3);
 
 /// The account with a handle, or the account or post at a URL. Fails with 404 if the text is neither.
 #[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
-pub async fn any(site: &Site, text: &str) -> ApiResult<Object> {
-    let Some(url) = http_url(text) else {
-        return account(site, &Handle::parse(text).ok_or_else(ApiError::not_found)?)
-            .await
-            .map(|profile| Object::Account(profile.user));
-    };
-    let fetcher = &mut Fetcher::within(site, Bounds::SEARCH);
-    match site.client.lookup_uri(url.as_str()).await? {
-        Some(Object::Account(_)) => return at_uri(fetcher, &url).await.map(|profile| Object::Account(profile.user)),
-        Some(Object::Post(post)) if !posts::is_missing(site, &post).await? => return Ok(Object::Post(post)),
-        Some(Object::Post(_)) | None => {}
-    }
-    let mut document = fetcher.document(&url).await;
-    if document.as_ref().is_err_and(|error| !is_transient(error))
-        && fetcher.local_target.is_none()
-        && let Some(alternate) = fetcher.alternate(&url).await
-    {
-        document = fetcher.document(&alternate).await;
-    }
-    // Misskey redirects from its copy of a post or an account to the original.
-    if let Some(local) = &fetcher.local_target {
-        return site.client.lookup_uri(local.as_str()).await?.ok_or_else(ApiError::not_found);
-    }
-    match document? {
-        Document::Actor(actor) => Ok(Object::Account(accounts::store(fetcher, &actor).await?.user)),
-        Document::Object(note) if note.vote().is_none() => posts::store_fetched(fetcher, &note).await.map(Object::Post),
-        _ => Err(ApiError::not_found()),
-    }
+pub fn any<'a>(site: &'a Site, text: &'a str) -> BoxFuture<'a, ApiResult<Object>> {
+    Box::pin(async move {
+        let Some(url) = http_url(text) else {
+            return account(site, &Handle::parse(text).ok_or_else(ApiError::not_found)?)
+                .await
+                .map(|profile| Object::Account(profile.user));
+        };
+        let fetcher = &mut Fetcher::within(site, Bounds::SEARCH);
+        match site.client.lookup_uri(url.as_str()).await? {
+            Some(Object::Account(_)) => {
+                return at_uri(fetcher, &url).await.map(|profile| Object::Account(profile.user));
+            }
+            Some(Object::Post(post)) if !posts::is_missing(site, &post).await? => return Ok(Object::Post(post)),
+            Some(Object::Post(_)) | None => {}
+        }
+        let mut document = fetcher.document(&url).await;
+        if document.as_ref().is_err_and(|error| !is_transient(error))
+            && fetcher.local_target.is_none()
+            && let Some(alternate) = fetcher.alternate(&url).await
+        {
+            document = fetcher.document(&alternate).await;
+        }
+        // Misskey redirects from its copy of a post or an account to the original.
+        if let Some(local) = &fetcher.local_target {
+            return site.client.lookup_uri(local.as_str()).await?.ok_or_else(ApiError::not_found);
+        }
+        match document? {
+            Document::Actor(actor) => Ok(Object::Account(accounts::store(fetcher, &actor).await?.user)),
+            Document::Object(note) if note.vote().is_none() => {
+                posts::store_fetched(fetcher, &note).await.map(Object::Post)
+            }
+            _ => Err(ApiError::not_found()),
+        }
+    })
 }
 
 /// The account with a handle, in any of its spellings, or with any other address that WebFinger leads to it.
@@ -95,26 +103,28 @@ pub struct Mentions {
 }
 
 /// Stores the remote accounts that a text mentions.
-pub async fn mentions(gateway: &Arc<Gateway>, text: &str) -> Mentions {
-    let mut result = Mentions { text: text.to_owned(), unknown: None };
-    let Some(site) = &Site::when_ready(gateway).await else { return result };
-    let handles = remote_mentions(text)
-        .into_iter()
-        .take(limits::POST_TOPICS_MAX)
-        .filter_map(|range| Some((Handle::parse(&text[range.clone()])?, range)));
-    let lookups = handles.map(|(handle, range)| async move {
-        (tokio::time::timeout(MENTIONS_WAIT, account(site, &handle)).await, handle.to_string(), range)
-    });
-    for (found, handle, range) in join_all(Vec::from_iter(lookups)).await.into_iter().rev() {
-        match found {
-            Ok(Ok(profile)) if profile.name == handle => {}
-            Ok(Ok(profile)) if is_mentionable(&profile) => {
-                result.text.replace_range(range, &format!("@{}", profile.name))
+pub fn mentions<'a>(gateway: &'a Arc<Gateway>, text: &'a str) -> BoxFuture<'a, Mentions> {
+    Box::pin(async move {
+        let mut result = Mentions { text: text.to_owned(), unknown: None };
+        let Some(site) = &Site::when_ready(gateway).await else { return result };
+        let handles = remote_mentions(text)
+            .into_iter()
+            .take(limits::POST_TOPICS_MAX)
+            .filter_map(|range| Some((Handle::parse(&text[range.clone()])?, range)));
+        let lookups = handles.map(|(handle, range)| async move {
+            (tokio::time::timeout(MENTIONS_WAIT, account(site, &handle)).await, handle.to_string(), range)
+        });
+        for (found, handle, range) in join_all(Vec::from_iter(lookups)).await.into_iter().rev() {
+            match found {
+                Ok(Ok(profile)) if profile.name == handle => {}
+                Ok(Ok(profile)) if is_mentionable(&profile) => {
+                    result.text.replace_range(range, &format!("@{}", profile.name))
+                }
+                Ok(_) | Err(_) => result.unknown = Some(handle),
             }
-            Ok(_) | Err(_) => result.unknown = Some(handle),
         }
-    }
-    result
+        result
+    })
 }
 
 /// Whether the rules for mentions read all of an account's name.

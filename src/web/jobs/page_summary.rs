@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
-use html5gum::{DefaultEmitter, Token, Tokenizer};
+use html5gum::Token;
 
 use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_client::v2::LinkPreview;
+use gaggle_federation::html::page_tokens;
 
 /// The most bytes of a title, a description, a site's name and a picture's description.
 const BYTES_MAX: [usize; 4] = [400, 800, 200, 600];
@@ -82,12 +83,9 @@ fn charset(content_type: &str) -> Option<&'static Encoding> {
 
 /// The title, and the content of each `meta` element by its lowercase name. The first of each counts.
 fn fields(html: &str) -> BTreeMap<String, String> {
-    let mut emitter = DefaultEmitter::default();
-    // Otherwise the text of a script would be read as markup.
-    emitter.naively_switch_states(true);
     let (mut fields, mut is_in_title) = (BTreeMap::new(), false);
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
+    for token in page_tokens(html) {
         match token {
             Token::StartTag(tag) if tag.name == b"meta" => {
                 let attribute = |name: &str| tag.attributes.get(name.as_bytes()).map(|value| text(value));
