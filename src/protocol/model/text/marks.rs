@@ -31,6 +31,8 @@ impl Marks {
             match (previous, cluster[0]) {
                 (_, 'ß' | 'ẞ') => marks.sharp_s.extend([at, at + 1]),
                 ('S', 'S') => marks.may_be_sharp_s.extend([at - 1, at]),
+                // `ё` is always stressed, so a stress mark in its place only omits the dots.
+                (_, 'ё' | 'Ё') => marks.combining.extend([(at, '\u{301}')]),
                 _ => {}
             }
             previous = cluster[0];
