@@ -7,7 +7,7 @@ use crate::service::testing::host::{Host, user};
 use crate::service::trim::RetentionLimits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Arrival, RemoteDraft, remote_post_id};
+use gaggle_protocol::model::federation::{Arrival, Received, RemoteDraft, remote_post_id};
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, key_of};
@@ -216,11 +216,9 @@ fn the_edit_of_an_unknown_post_is_ignored_if_it_cannot_be_listed_at_its_date() {
         ("before its parent", Arrival::Update, 40, Some(parent), false),
         ("looked up", Arrival::Fetch, 200, None, true),
     ] {
-        host.store(EVE, path, |draft| {
-            draft.state = Some((RemoteState::default(), arrival));
-            draft.backdated = Some(Wall(now - hours * HOUR));
-            draft.parent = parent;
-        });
+        let state = Some((RemoteState::default(), arrival));
+        let draft = RemoteDraft { state, backdated: Some(Wall(now - hours * HOUR)), parent, ..EVE.note(path, path) };
+        host.receive(EVE, Received::Post(Box::new(draft)));
         assert_eq!(host.lookup(&EVE.url(path)).is_some(), is_stored, "{path}");
     }
 }
