@@ -72,7 +72,8 @@ async fn two_hundred_users_chat_at_once() {
     const POSTS: usize = 5;
     let cluster = Cluster::start(Ups::One).await;
     let mut logins = JoinSet::new();
-    let options = cluster.options();
+    // All handshakes at once can take longer than the default on a busy machine.
+    let options = cluster.options().timeout(gaggle_testkit::processes::PATIENCE);
     for number in 0..USERS {
         let options = options.clone();
         logins.spawn(async move { (number, User::login_with(options, &format!("person-{number}")).await) });
