@@ -25,8 +25,8 @@ const WITH_MEDIA: &str = "?delete_media=true";
 const MOVES: [(Move, u32, &str); 6] = [
     (InitRestore, 6, FOR_REDRAFT),
     (BackupRestore, 6, FOR_REDRAFT),
-    (MediaMove, 6, WITH_MEDIA),
-    (MediaMove, 1, WITH_MEDIA),
+    (MediaToBucket, 6, WITH_MEDIA),
+    (MediaToBucket, 1, WITH_MEDIA),
     (PlainCopy, 6, WITH_MEDIA),
     (NewAddress, 6, WITH_MEDIA),
 ];
@@ -35,7 +35,7 @@ const MOVES: [(Move, u32, &str); 6] = [
 enum Move {
     InitRestore,
     BackupRestore,
-    MediaMove,
+    MediaToBucket,
     /// `cp -r`, which dates every file at the time of the copy.
     PlainCopy,
     /// Such a copy, to a machine with another address.
@@ -55,7 +55,7 @@ impl Move {
                 fs::remove_dir_all(data).unwrap();
                 site.first().gaggle("backup restore last.backup --host a").await.json();
             }
-            MediaMove => {
+            MediaToBucket => {
                 site.set_bucket(" --offline").await;
                 site.first().gaggle("media move").await.json();
             }
