@@ -124,13 +124,15 @@ async fn the_release_works_as_one_host() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
-async fn an_empty_host_takes_a_snapshot_from_the_release() {
+async fn an_empty_host_is_filled_by_the_release() {
     let cluster = Cluster::prepare(Ups::One);
     cloning::fill_donor(&cluster, "lenss3", 2_000, 2);
     let nodes = start_nodes(&cluster, &PROCESSES);
     cloning::wait_until_filled(&cluster, &[]).await;
     let events = cluster.gaggle(&["events"]).await.out;
-    assert!(!events.contains(": cloned"), "{events}");
+    // Earlier releases can only send a snapshot.
+    let can_clone = std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| release == "83fa67d8");
+    assert_eq!(events.contains(": cloned"), can_clone, "{events}");
     stop_nodes(nodes);
 }
 
