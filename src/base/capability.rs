@@ -100,3 +100,9 @@ pub const WAVE_ORIGINS: u16 = limits::VERSION_15;
 pub const SHORTCUTS: u16 = limits::VERSION_15;
 /// An account has a language for its e-mails, and chooses those of the public timelines.
 pub const LANGUAGES: u16 = limits::VERSION_15;
+/// The site forwards signed activities, and fetches a post again that contradicts a forwarded one.
+pub const FORWARDING: u16 = limits::VERSION_16;
+/// A remote post gains readers by an edit or a quote, and a remote boost can be unlisted.
+pub const REMOTE_AUDIENCES: u16 = limits::VERSION_16;
+/// A post names the app that wrote it.
+pub const POST_APPS: u16 = limits::VERSION_16;

@@ -39,8 +39,13 @@ mod tests {
         let id = "ap-0123456789abcdef0123456789abcdef".parse().unwrap();
         let at = Timestamp { hlc: Hlc(1), origin: Origin { host: "a".parse().unwrap(), incarnation: 1 } };
         let mut post = PostView::from_parts(id, "bob@b.example".into(), at, Seq(1), text.into());
-        let view =
-            FederatedView { uri: remote.uri.clone(), mentions: Vec::new(), remote: Some(remote), pending_quote: None };
+        let view = FederatedView {
+            uri: remote.uri.clone(),
+            mentions: Vec::new(),
+            remote: Some(remote),
+            pending_quote: None,
+            revoked_quote: None,
+        };
         post.details.federated = Some(Box::new(view));
         post
     }

@@ -363,6 +363,7 @@ pub struct Poll {
 
 /// An action of a remote actor.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Activity {
     /// The activity's URI. One outside the actor's origin is dropped, so that no server can claim another's ids.
     pub id: Option<Url>,
@@ -370,6 +371,10 @@ pub struct Activity {
     pub actor: Url,
     /// Whether `to` or `cc` names the public collection.
     pub is_public: bool,
+    /// Whether only `cc` does.
+    pub is_unlisted: bool,
+    /// Whether it embeds a signature, by which another server could verify a forwarded copy. That is not checked here.
+    pub is_signed: bool,
     /// The other actors and collections in `to` and `cc`.
     pub recipients: Vec<Url>,
     /// When the actor acted.

@@ -227,7 +227,7 @@ impl Conversation {
 #[doc(hidden)]
 impl Audience {
     pub fn from_parts(visibility: Visibility, recipients: Vec<UserId>) -> Self {
-        Self { visibility, recipients, exclusions: None }
+        Self { visibility, recipients, exclusions: None, guests: None }
     }
 }
 

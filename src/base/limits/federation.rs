@@ -59,3 +59,11 @@ pub const DEFERRED_SERVER_BYTES_MAX: usize = 4 << 20;
 pub const DEFERRED_BYTES_MAX: usize = 32 << 20;
 /// How long such an activity waits.
 pub const DEFERRED_WAIT: Duration = Duration::from_secs(35 * 86_400);
+/// How long another server may serve a document after it has changed: Mastodon's three minutes, and the time of a request.
+pub const REMOTE_CACHE_AGE: Duration = Duration::from_secs(190);
+/// Bytes of an activity that the site forwards.
+pub const FORWARDED_BYTES_MAX: usize = 64 << 10;
+/// The replies and edits of one remote account that a gateway forwards in an hour.
+pub const ACCOUNT_FORWARDS_MAX: u64 = 60;
+/// The same for one server. Its deletes have a budget of their own, of this size.
+pub const SERVER_FORWARDS_MAX: u64 = 600;

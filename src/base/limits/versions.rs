@@ -22,3 +22,5 @@ pub const VERSION_13: u16 = 13;
 pub const VERSION_14: u16 = 14;
 /// The wire and cluster version that adds the lock of a suspended account.
 pub const VERSION_15: u16 = 15;
+/// The wire and cluster version that adds forwarded activities and long posts.
+pub const VERSION_16: u16 = 16;

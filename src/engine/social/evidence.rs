@@ -43,6 +43,7 @@ fn copy(cx: Context<'_>, report: KeyHash, post: &PostId) -> Option<Evidence> {
     let (created, row) = posts::find(cx.rows, post)?;
     let PostRow { text, reply_to, presentation, mut extension, .. } = PostRow::decode(&row)?;
     extension.replaced = None;
+    extension.app = None;
     extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
     for attachment in extension.attachments.iter_mut().flatten() {
         // Admission has no randomness. The author and the post's other readers know only the last of these values.

@@ -64,6 +64,8 @@ pub struct LocalActor {
     pub fields: Vec<(String, String)>,
     /// The custom emoji in its profile.
     pub emojis: Vec<LocalEmoji>,
+    /// The sites whose pages may name it as their author.
+    pub attribution_domains: Vec<String>,
     /// The actors that may move to this one.
     pub also_known_as: Vec<String>,
     /// The actor that it has moved to.
@@ -97,6 +99,7 @@ pub fn actor(actor: &LocalActor) -> Value {
         "manuallyApprovesFollowers": actor.locked,
         "discoverable": actor.discoverable,
         "indexable": actor.indexable,
+        "attributionDomains": Some(&actor.attribution_domains).filter(|all| !all.is_empty()),
         "published": actor.published.map(timestamp),
         "icon": actor.icon.as_deref().map(image),
         "image": actor.image.as_deref().map(image),

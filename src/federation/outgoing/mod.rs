@@ -75,6 +75,7 @@ pub fn with_context(document: Value) -> Value {
         "_misskey_quote": "https://misskey-hub.net/ns#_misskey_quote",
         "alsoKnownAs": link("as:alsoKnownAs"),
         "approvedBy": link("gts:approvedBy"),
+        "attributionDomains": { "@id": "toot:attributionDomains", "@container": "@set" },
         "automaticApproval": link("gts:automaticApproval"),
         "blurhash": "toot:blurhash",
         "canQuote": link("gts:canQuote"),

@@ -44,6 +44,8 @@ pub struct LocalNote {
     pub poll: Option<LocalPoll>,
     /// The post that it quotes. A link to it is appended to the body, for servers without quotes.
     pub quote: Option<String>,
+    /// The post that it may no longer quote. Mastodon hides that only if the property stays and the authorization goes.
+    pub revoked_quote: Option<String>,
     /// The quoted author's authorization, without which Mastodon shows the quote as pending.
     pub quote_authorization: Option<String>,
     /// The actors and collections that may quote it. If empty, only its author may.
@@ -122,7 +124,7 @@ pub fn note(note: &LocalNote) -> Value {
         "updated": note.updated.map(timestamp),
         "tag": tags(note),
         "attachment": note.attachments.iter().map(attachment).collect::<Value>(),
-        "quote": note.quote,
+        "quote": note.quote.as_ref().or(note.revoked_quote.as_ref()),
         "quoteUri": note.quote,
         "quoteUrl": note.quote,
         "_misskey_quote": note.quote,

@@ -21,6 +21,7 @@ fn emojis() -> Vec<LocalEmoji> {
 
 fn full_actor() -> LocalActor {
     LocalActor {
+        attribution_domains: Vec::new(),
         id: at("ann"),
         kind: ActorType::Service,
         username: "ann".into(),
@@ -60,6 +61,7 @@ fn full_note() -> LocalNote {
     };
     let options = vec![("yes".into(), 2), ("no".into(), 1)];
     LocalNote {
+        revoked_quote: None,
         id: at("1"),
         url: Some(at("@ann/1")),
         author: at("ann"),

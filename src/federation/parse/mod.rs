@@ -136,6 +136,8 @@ fn activity(value: &Value, kind: Kind) -> Result<Document, ParseError> {
     Ok(Document::Activity(Box::new(Activity {
         id: value.link("id").filter(|id| same_origin(id, &actor)),
         is_public: public != PublicIn::Neither,
+        is_unlisted: public == PublicIn::Cc,
+        is_signed: value.has("signature") || value.has("proof"),
         recipients,
         published: value.time("published"),
         result: value.link("result"),

@@ -393,6 +393,10 @@ collections! {
         /// The codes of the languages that the owner's public timelines show, separated by spaces.
         ReadingLanguages = 186,
     }
+    since gaggle_base::capability::FORWARDING => {
+        /// A part of an activity that the site forwards, or an empty marker that it has been queued.
+        Forwarded = 187,
+    }
 }
 
 impl Serialize for Collection {

@@ -76,6 +76,7 @@ impl Activity {
     pub fn is_news(&self) -> bool {
         matches!(self, Self::Create(_) | Self::Toggle(_, Toggle::Boost(_)) | Self::Pin(_) | Self::PollCounts(_))
             || matches!(self, Self::QuoteRequest(_) | Self::Vote(_) | Self::Report(_))
+            || matches!(self, Self::Forward(forward, _) if !forward.is_delete)
     }
 }
 

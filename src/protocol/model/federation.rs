@@ -198,6 +198,9 @@ pub enum Received {
     /// Hides a post or withdraws a stamp that its server does not find, until it is served again. Since version 14.
     #[n(20)]
     Missing(#[n(0)] String),
+    /// A boost that public timelines omit. Since version 16.
+    #[n(21)]
+    UnlistedBoost(#[n(0)] String, #[n(1)] PostId),
 }
 
 impl Received {
@@ -253,6 +256,9 @@ pub struct RemoteDraft {
     /// Its counts and policy, and how it has arrived. Since cluster version 13.
     #[n(9)]
     pub state: Option<(RemoteState, Arrival)>,
+    /// The local author who is asked to approve this followers-only quote, and so may read it. Since version 16.
+    #[n(10)]
+    pub approver: Option<UserId>,
 }
 
 /// How a post has reached the site.
@@ -375,6 +381,29 @@ pub enum Activity {
     /// Deletes the stamp of this quote.
     #[n(17)]
     RevokeQuote(#[n(0)] PostId),
+    /// Passes on a remote author's activity, whose bytes are in the `Forwarded` records with these keys. Since version 16.
+    #[n(18)]
+    Forward(#[n(0)] Forward, #[n(1)] Vec<KeyHash>),
+}
+
+/// What a forwarded activity does to a remote post.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct Forward {
+    #[n(0)]
+    pub post: PostId,
+    #[n(1)]
+    pub is_delete: bool,
+    /// The date of the version that it holds, if that is an edit.
+    #[n(2)]
+    pub updated: Option<Wall>,
+}
+
+impl Forward {
+    /// The key of the `Forwarded` record which says that it has been queued.
+    pub fn marker(&self) -> KeyHash {
+        key_of(super::tagged::encode(self))
+    }
 }
 
 /// The hash of a server's scheme, host and port.
@@ -479,6 +508,12 @@ pub enum FederationQuery {
     /// An account's followers on other servers than its own, after an id: `Page<Follower>`.
     #[n(22)]
     Followers(#[n(0)] UserId, #[n(1)] Option<UserId>),
+    /// The local account that must forward an activity, unless that is queued already: `Option<UserId>`. Version 16.
+    #[n(23)]
+    Forwarder(#[n(0)] Forward),
+    /// An account on the server of this one that may read a restricted post: `Option<UserId>`. Version 16.
+    #[n(24)]
+    ReaderAtServer(#[n(0)] UserId, #[n(1)] PostId),
 }
 
 /// Part of a list.

@@ -67,6 +67,9 @@ pub enum Task {
     /// Ends the follows of a remote account that staff had suspended at this timestamp. Since cluster version 15.
     #[n(184)]
     EndFollows(#[n(0)] UserId, #[n(1)] Hlc),
+    /// Fetches a remote post until it is gone, has an edit of this date, or a deadline has passed. Since cluster version 16.
+    #[n(187)]
+    Refetch(#[n(0)] PostId, #[n(1)] Option<Wall>, #[n(2)] Wall),
 }
 
 /// What an e-mail to a user says. A job's record is never erased, so it holds no address.
@@ -124,7 +127,7 @@ impl Task {
             // After an upgrade, the scan passes decisions and changes of long ago.
             Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
             Self::AnnounceSeverance(_) => false,
-            Self::AutoDelete(..) => true,
+            Self::AutoDelete(..) | Self::Refetch(..) => true,
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

@@ -11,7 +11,7 @@ use super::key::key_of;
 use super::tagged;
 use gaggle_base::id::{KeyHash, PublicKey, UserId};
 use gaggle_base::limits;
-use gaggle_base::time::Wall;
+use gaggle_base::time::{Wall, micros};
 
 /// The first half of every [`remote_key`].
 const REMOTE_KEY_MARK: [u8; 16] = *b"gaggle remote\0\0\0";
@@ -31,6 +31,15 @@ pub fn remote_id(uri: &str) -> UserId {
 /// Whether this is a [`remote_key`].
 pub fn is_remote_key(key: &PublicKey) -> bool {
     key.0.starts_with(&REMOTE_KEY_MARK)
+}
+
+/// Whether a document that is fetched now may be older than something that this site has learnt at an earlier time.
+///
+/// Mastodon caches an actor or a post for three minutes, and an edit does not clear that cache. So Bob's `Update` can
+/// bring a new bio, and a fetch a minute later the old one. Within that time, a fetch replaces only what it shows to be
+/// older: a post by its date, a poll by its votes, and a key by a signature.
+pub fn fetch_may_predate(learnt: Wall, now: Wall) -> bool {
+    learnt.0.abs_diff(now.0) < micros(limits::REMOTE_CACHE_AGE)
 }
 
 /// An encoded value that may be too large for one entry. The rest is in `RemotePart` records of the same account.
@@ -213,6 +222,9 @@ pub struct RemoteDetails {
     pub posts: Option<u32>,
     #[n(3)]
     pub verified_links: Vec<VerifiedLink>,
+    /// Whether its server hides who follows it and whom it follows, if that is known.
+    #[n(4)]
+    pub hides_follows: Option<bool>,
 }
 
 /// A file on another server.
@@ -327,6 +339,16 @@ pub struct RemoteProfile {
     /// `Some(true)` if its own server has suspended it.
     #[n(17)]
     pub suspended: Option<bool>,
+    /// When an activity has last changed it. See [`fetch_may_predate`].
+    #[n(18)]
+    pub delivered: Option<Wall>,
+}
+
+impl RemoteProfile {
+    /// See [`RemoteDetails::hides_follows`].
+    pub fn hides_follows(&self) -> Option<bool> {
+        self.details.as_ref()?.hides_follows
+    }
 }
 
 /// The other accounts of an account's user, by their URIs.
@@ -356,6 +378,9 @@ pub struct FederatedView {
     /// The URI of the post that it quotes, while that waits for its author's approval.
     #[n(3)]
     pub pending_quote: Option<String>,
+    /// The URI of the remote post that it has quoted, if that post's author has rejected or revoked the quote.
+    #[n(4)]
+    pub revoked_quote: Option<String>,
 }
 
 impl FederatedView {
@@ -370,7 +395,7 @@ impl FederatedView {
             links.map(String::len).chain(content.media.iter().map(of_media)).chain(emojis).sum::<usize>()
         };
         let mentions = self.mentions.iter().map(|(_, name)| name.len() + 2 * size_of::<UserId>());
-        self.pending_quote.as_ref().map_or(0, String::len)
+        self.pending_quote.as_ref().or(self.revoked_quote.as_ref()).map_or(0, String::len)
             + self.uri.len()
             + mentions.sum::<usize>()
             + self.remote.as_ref().map_or(0, of_content)

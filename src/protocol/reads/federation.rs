@@ -2,7 +2,9 @@
 
 use super::read::{Read, decoder};
 use crate::model::delivery::{Follower, Recipient};
-use crate::model::federation::{AccountState, Activity, FederationQuery, Object, Outgoing, Page, RemoteAccount};
+use crate::model::federation::{
+    AccountState, Activity, FederationQuery, Forward, Object, Outgoing, Page, RemoteAccount,
+};
 use crate::model::posts::post::PostId;
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Query;
@@ -57,6 +59,16 @@ pub fn current(outgoing: Box<Outgoing>) -> Read<Vec<Activity>> {
 /// An account's followers on other servers than its own, after an id.
 pub fn followers(user: UserId, after: Option<UserId>) -> Read<Page<Follower>> {
     Read::tagged(Query::Federation(FederationQuery::Followers(user, after)))
+}
+
+/// The local account that must forward an activity, unless that is queued already.
+pub fn forwarder(forward: Forward) -> Read<Option<UserId>> {
+    Read::tagged(Query::Federation(FederationQuery::Forwarder(forward)))
+}
+
+/// An account on the server of `account` that may read a restricted post.
+pub fn reader_at_server(account: UserId, post: PostId) -> Read<Option<UserId>> {
+    Read::tagged(Query::Federation(FederationQuery::ReaderAtServer(account, post)))
 }
 
 /// A federated post, if `reader` may read it.

@@ -19,7 +19,7 @@ use gaggle_web::entities::dates::day;
 use gaggle_web::entities::tag;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
-use gaggle_web::response::{empty_list, empty_object, json};
+use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::{Caller, User};
 
@@ -70,12 +70,17 @@ fn entity(caller: &Caller, owner: &str, name: &str, posts: &[PostView]) -> Json 
 }
 
 async fn tags_response(caller: &Caller, owner: &str) -> ApiResult {
+    json(&tags(caller, owner).await?)
+}
+
+/// The entities of the hashtags that an account features.
+pub(crate) async fn tags(caller: &Caller, owner: &str) -> ApiResult<Vec<Json>> {
     let names = tag_names(caller, owner).await?;
     if names.is_empty() {
-        return Ok(empty_list());
+        return Ok(Vec::new());
     }
     let posts = recent_posts(caller, owner).await?;
-    json(&names.iter().map(|name| entity(caller, owner, name, &posts)).collect::<Vec<_>>())
+    Ok(names.iter().map(|name| entity(caller, owner, name, &posts)).collect())
 }
 
 async fn own_tags(User(caller): User) -> ApiResult {

@@ -1,7 +1,11 @@
 //! Statuses: reading, publishing, editing and deleting posts.
 
+use std::collections::BTreeSet;
+
 use axum::extract::Path;
 use axum::http::HeaderMap;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -12,8 +16,10 @@ use crate::posts::polls::PollParams;
 use crate::posts::quotes::QuoteParams;
 use crate::posts::scheduled::{self, ScheduleParams};
 use gaggle_base::build;
+use gaggle_base::convert::folded_handle;
 use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
+use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::text::{compose, shorten_local_mentions};
 use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
@@ -25,10 +31,12 @@ use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::media::uploads;
+use gaggle_web::oauth::apps;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::token::Token;
 use gaggle_web::{federation, ids};
 
 /// Reading so many statuses by id counts as one request for the rate limit.
@@ -95,9 +103,19 @@ struct StatusParams {
     in_reply_to_id: Option<String>,
     /// Whether the post stays on a site that federates. An edit can only turn it off.
     local_only: Option<bool>,
+    /// GoToSocial's older spelling of the opposite.
+    federated: Option<bool>,
+    /// The ids of the accounts that the app has shown to its user as the recipients.
+    #[serde(deserialize_with = "gaggle_web::params::present")]
+    allowed_mentions: Option<Vec<String>>,
 }
 
 impl StatusParams {
+    /// Whether a new post stays on the site.
+    fn stays(&self) -> Option<bool> {
+        self.local_only.or(self.federated.map(|leaves| !leaves))
+    }
+
     /// The post's presentation, with the defaults for whatever the app did not send.
     fn presentation(
         &self,
@@ -166,6 +184,34 @@ async fn find_mentioned(
     }
 }
 
+/// The response that rejects a post for somebody who is not allowed. A reply without a visibility also goes to the
+/// participants of its restricted parent.
+async fn check_mentions(
+    caller: &Caller,
+    text: &PostText,
+    parent: Option<&PostRef>,
+    allowed: &[String],
+) -> ApiResult<Option<Response>> {
+    let text = text.as_str();
+    let local = [Syntax::Second, Syntax::SecondWithHyphens].into_iter().flat_map(|syntax| syntax.mentions(text));
+    let remote = remote_mentions(text).into_iter().map(|range| folded_handle(text[range].trim_start_matches('@')));
+    let mut names = BTreeSet::from_iter(local.map(str::to_owned).chain(remote));
+    if let Some(parent) = parent
+        && let Some(parent) = lookup(&caller.client, parent).await?.filter(|parent| parent.visibility().is_restricted())
+    {
+        names.extend(status::mentioned(&parent).into_iter().chain([parent.author]));
+    }
+    let me = caller.me()?.user;
+    let accounts = caller.accounts(names).await?;
+    let others = accounts.values().flatten().filter(|one| one.profile.user != me && !allowed.contains(&one.id()));
+    let unexpected = Vec::from_iter(others.map(|account| &account.json));
+    if unexpected.is_empty() {
+        return Ok(None);
+    }
+    let body = json!({"error": "Post would be sent to unexpected accounts", "unexpected_accounts": unexpected});
+    Ok(Some((StatusCode::UNPROCESSABLE_ENTITY, json(&body)?).into_response()))
+}
+
 async fn create(
     User(caller): User,
     headers: HeaderMap,
@@ -176,9 +222,17 @@ async fn create(
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
     let (text, warning) = params.text(&caller, media.len())?;
     let text =
-        find_mentioned(&caller, text, params.visibility.unwrap_or(default_visibility(me)), params.local_only).await?;
+        find_mentioned(&caller, text, params.visibility.unwrap_or(default_visibility(me)), params.stays()).await?;
+    if let Some(allowed) = &params.allowed_mentions {
+        let inherited = parent.as_ref().filter(|_| params.visibility.is_none());
+        if let Some(rejection) = Box::pin(check_mentions(&caller, &text, inherited, allowed)).await? {
+            return Ok(rejection);
+        }
+    }
     let post = build!(NewPost {
-        local_only: params.local_only.filter(|stays| *stays && caller.gateway.federation.is_some()),
+        app: apps::for_post(&caller.gateway, caller.token.as_ref().filter(|_| later.is_none()).and_then(Token::app))
+            .await,
+        local_only: params.stays().filter(|stays| *stays && caller.gateway.federation.is_some()),
         presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
         visibility: params.visibility,
         poll: poll.for_new()?,

@@ -82,17 +82,26 @@ fn ancestors(post: &PostView, posts: &[PostView]) -> Vec<PostView> {
     ancestors
 }
 
-/// The posts of the thread below `post`, depth first, as apps draw them.
+/// The posts of the thread below `post`: those with which its author continues it, and then the others depth first.
 fn descendants(post: &PostView, posts: &[PostView]) -> Vec<PostView> {
     // A remote reply may have arrived before its parent.
     let mut replies = BTreeMap::<PostId, Vec<&PostView>>::new();
     for (parent, reply) in posts.iter().rev().filter_map(|reply| Some((parent(reply)?, reply))) {
         replies.entry(parent.clone()).or_default().push(reply);
     }
-    let (mut stack, mut descendants) = (replies.remove(&post.post_id()).unwrap_or_default(), Vec::new());
+    let mut stack = replies.remove(&post.post_id()).unwrap_or_default();
+    let mut chain = BTreeSet::from([post.post_id()]);
+    let mut own = Vec::new();
+    let mut others = Vec::new();
     while let Some(reply) = stack.pop() {
         stack.extend(replies.remove(&reply.post_id()).unwrap_or_default());
-        descendants.push(reply.clone());
+        if reply.details.user == post.details.user && parent(reply).is_some_and(|parent| chain.contains(parent)) {
+            chain.insert(reply.post_id());
+            own.push(reply.clone());
+        } else {
+            others.push(reply.clone());
+        }
     }
-    descendants
+    own.append(&mut others);
+    own
 }

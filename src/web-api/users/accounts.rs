@@ -8,15 +8,20 @@ use serde_json::json;
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
+use gaggle_base::build;
 use gaggle_base::id::Hashtag;
 use gaggle_base::time::Hlc;
+use gaggle_client::v2::Profile;
+use gaggle_client::v2::remote::RemoteProfile;
 use gaggle_client::v2::{Collection, Query, Related, Timeline};
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::tag;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::backfill;
+use gaggle_web::federation::site::Site;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
+use gaggle_web::response::empty_list;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::{Caller, User};
@@ -37,7 +42,46 @@ async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
 }
 
 async fn account_response(caller: &Caller, name: String) -> ApiResult {
-    json(&account(&users::refreshed(caller, name).await?, &caller.base, &*caller.gateway.site().await))
+    let profile = match users::refreshed(caller, name.clone()).await {
+        Err(error) if error.is_not_found() => suspended_remote(caller, name).await?.ok_or(error)?,
+        found => found?,
+    };
+    json(&account(&profile, &caller.base, &*caller.gateway.site().await))
+}
+
+/// A suspended remote account, with nothing but its handle.
+async fn suspended_remote(caller: &Caller, name: String) -> ApiResult<Option<Profile>> {
+    let Some(site) = Site::of(&caller.gateway) else { return Ok(None) };
+    let Some(other) = site.client.relationships(vec![name]).await?.pop() else { return Ok(None) };
+    let state = site.client.account_state(other.user).await?.filter(|state| state.is_suspended && !state.is_deleted);
+    let Some(Profile { user, name, since, remote: Some(remote), .. }) = state.map(|state| state.profile) else {
+        return Ok(None);
+    };
+    // An unpublished block of a server must not show.
+    if remote.uri.parse().is_ok_and(|uri| site.check(&uri).is_err()) {
+        return Ok(None);
+    }
+    let remote = Some(Box::new(RemoteProfile { uri: remote.uri, ..RemoteProfile::default() }));
+    Ok(Some(build!(Profile { user, name, since, remote, suspended: Some(true), ..Profile::default() })))
+}
+
+/// The account with this id, or `None` if it is a suspended remote one, whose lists are empty.
+async fn with_lists(caller: &Caller, id: &str) -> ApiResult<Option<Profile>> {
+    match users::find(caller, id).await {
+        Err(error) if error.is_not_found() => suspended_remote(caller, user_ref(id)?).await?.map(|_| None).ok_or(error),
+        found => found.map(Some),
+    }
+}
+
+/// Whether to show no follows of a remote account. Only a user's request finds out whether its server hides them, so
+/// visitors see none until then.
+async fn withholds_follows(caller: &Caller, id: &str) -> ApiResult<bool> {
+    if caller.gateway.federation.is_none() {
+        return Ok(false);
+    }
+    let Some(profile) = with_lists(caller, id).await? else { return Ok(true) };
+    backfill::account(caller, &profile).await;
+    Ok(caller.token.is_none() && profile.remote.is_some_and(|remote| remote.hides_follows().is_none()))
 }
 
 #[derive(Deserialize)]
@@ -82,10 +126,16 @@ async fn lookup(caller: Caller, Params(Lookup { acct }): Params<Lookup>) -> ApiR
 }
 
 async fn followers(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    if withholds_follows(&caller, &id).await? {
+        return Ok(empty_list());
+    }
     related_response(&caller, &uri, &page, Related::To(user_ref(&id)?, Collection::Follow)).await
 }
 
 async fn following(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
+    if withholds_follows(&caller, &id).await? {
+        return Ok(empty_list());
+    }
     related_response(&caller, &uri, &page, Related::Of(Some(user_ref(&id)?), Collection::Follow)).await
 }
 
@@ -105,9 +155,10 @@ async fn statuses(
     Params((page, filter)): Params<(PageParams, StatusFilter)>,
 ) -> ApiResult {
     let name = user_ref(&id)?;
-    if caller.gateway.federation.is_some() && caller.me().is_ok() {
+    if caller.gateway.federation.is_some() {
+        let Some(profile) = with_lists(&caller, &id).await? else { return Ok(empty_list()) };
         let before = page.max_id.0.map(|id| Hlc(id).wall());
-        backfill::profile(&caller, &users::find(&caller, &id).await?, before).await;
+        backfill::profile(&caller, &profile, before).await;
     }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
     let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));

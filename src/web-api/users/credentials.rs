@@ -11,6 +11,7 @@ use gaggle_client::text::graphemes;
 use gaggle_client::v2::QuotePolicy;
 use gaggle_client::v2::{Collection, Operation, Profile, ProfileUpdate, Value, Visibility, reads};
 use gaggle_media::Purpose;
+use gaggle_web::entities::account::editable_profile;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::links;
@@ -42,6 +43,10 @@ pub(crate) fn routes() -> ApiRoutes {
         .with_rules(SIGN_UP)
         .get("/api/v1/accounts/verify_credentials", Scope("read:accounts profile write:*"), verify)
         .patch("/api/v1/accounts/update_credentials", Scope("write:accounts"), update)
+        .with_rules(PROFILE)
+        .without_body_limit()
+        .get("/api/v1/profile", Scope("read:accounts profile"), read_editable)
+        .patch("/api/v1/profile", Scope("write:accounts"), update_editable)
         .with_rules(PROFILE)
         .without_body_limit()
         .delete("/api/v1/profile/avatar", Scope("write:accounts"), |user: User| {
@@ -132,13 +137,32 @@ struct SourceParams {
     language: Option<String>,
 }
 
+async fn read_editable(User(caller): User) -> ApiResult {
+    respond_editable(&caller, &caller.client.profile(None).await?).await
+}
+
+async fn update_editable(User(caller): User, request: Request) -> ApiResult {
+    respond_editable(&caller, &change(&caller, request).await?).await
+}
+
+async fn respond_editable(caller: &Caller, profile: &Profile) -> ApiResult {
+    let mut entity = editable_profile(profile, &caller.base, &*caller.gateway.site().await);
+    entity["featured_tags"] = crate::feeds::featured::tags(caller, &profile.name).await?.into();
+    json(&entity)
+}
+
 async fn update(User(caller): User, request: Request) -> ApiResult {
+    respond(&caller, &change(&caller, request).await?).await
+}
+
+/// Applies the form of an update.
+async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
     let names = [("avatar", Purpose::Avatar), ("header", Purpose::Header)];
     let ((params, extra), [avatar, header]) =
-        form::read::<(UpdateParams, ExtraParams), 2>(&caller, request, names).await?;
+        form::read::<(UpdateParams, ExtraParams), 2>(caller, request, names).await?;
     let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
     let more_fields = fields.as_mut().map(|fields| fields.split_off(fields.len().min(PREFERENCE_FIELDS_MAX)));
-    let extra_ops = extra.writes(&caller, more_fields).await?;
+    let extra_ops = extra.writes(caller, more_fields).await?;
     let preferences = vec![preferences(&params, fields.as_deref())];
     let mut ops = Vec::new();
     for (Verbatim(text), collection) in
@@ -149,16 +173,16 @@ async fn update(User(caller): User, request: Request) -> ApiResult {
     let mut pictures = Vec::new();
     for (file, collection) in [(avatar, Collection::Avatar), (header, Collection::Header)] {
         if let Some(file) = file {
-            pictures.push((collection, file.process(&caller).await?));
+            pictures.push((collection, file.process(caller).await?));
         }
     }
     for (collection, picture) in pictures {
-        let picture = picture.store(&caller, uploads::id_for(&caller)?).await?;
+        let picture = picture.store(caller, uploads::id_for(caller)?).await?;
         ops.push(Operation::set(Collection::Upload, picture.files.id.key(), Value::of(&picture)));
         ops.push(Operation::set_own(collection, Value::of(&picture)));
     }
     apply(
-        &caller,
+        caller,
         ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences },
         extra_ops,
     )
@@ -167,21 +191,17 @@ async fn update(User(caller): User, request: Request) -> ApiResult {
 
 /// Restores the generated avatar, or the default header.
 async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult {
-    apply(
-        &caller,
-        ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() },
-        Vec::new(),
-    )
-    .await
+    let update = ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() };
+    respond(&caller, &apply(&caller, update, Vec::new()).await?).await
 }
 
-/// Updates the profile, and responds with the account. `extra_ops` need cluster version 9.
-async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult {
+/// Updates the profile, and returns it. `extra_ops` need cluster version 9.
+async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult<Profile> {
     let outcome = caller.client.update_profile_with(update, extra_ops).await;
     caller.gateway.forget(&caller.me()?.name);
     let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
     links::verify_local(&caller.gateway, profile.clone());
-    respond(caller, &profile).await
+    Ok(profile)
 }
 
 /// The preferences that an update replaces, as JSON.

@@ -19,13 +19,8 @@ pub(crate) struct ExtraParams {
     hide_collections: Option<bool>,
     avatar_description: Verbatim,
     header_description: Verbatim,
-    #[serde(deserialize_with = "present")]
+    #[serde(deserialize_with = "gaggle_web::params::present")]
     attribution_domains: Option<Vec<String>>,
-}
-
-/// Distinguishes an empty list from a missing one.
-fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
-    Vec::deserialize(deserializer).map(Some)
 }
 
 impl ExtraParams {

@@ -195,6 +195,7 @@ fn with_remote_fields<'a>(local: Entity<'a>, profile: &Profile, of: &RemoteProfi
         group: of.group,
         discoverable: of.discoverable,
         noindex: true,
+        hide_collections: of.hides_follows() == Some(true),
         emojis: remote::emojis(&of.emojis, &owner, base),
         fields: of.fields.iter().map(field).collect(),
         created_at: of.published.map_or(local.created_at, |date| format!("{}T00:00:00.000Z", day(date))),
@@ -274,6 +275,35 @@ fn fields(profile: &Profile, preferences: &Preferences, base: &str) -> Vec<Value
         json!({"name": name, "value": value, "verified_at": verified_at})
     };
     preferences.fields.iter().map(field).collect()
+}
+
+/// The `Profile` entity, from which apps fill in their editor. It has the texts as they were written, and no default pictures.
+pub fn editable_profile(profile: &Profile, base: &str, site: &SitePictures) -> Value {
+    let shown = entity(profile, base, site);
+    let field = |((name, value), shown): (&(String, String), &Value)| json!({"name": name, "value": value, "verified_at": shown["verified_at"]});
+    json!({
+        "id": shown.id,
+        "display_name": shown.display_name,
+        "note": profile.about,
+        "fields": Vec::from_iter(Preferences::of(profile).fields.iter().zip(&shown.fields).map(field)),
+        "formatted_note": shown.note,
+        "formatted_fields": shown.fields,
+        "avatar": profile.avatar.as_ref().map(|_| shown.avatar),
+        "avatar_static": profile.avatar.as_ref().map(|_| shown.avatar_static),
+        "avatar_description": shown.avatar_description,
+        "header": profile.header.as_ref().map(|_| shown.header),
+        "header_static": profile.header.as_ref().map(|_| shown.header_static),
+        "header_description": shown.header_description,
+        "locked": shown.locked,
+        "bot": shown.bot,
+        "hide_collections": shown.hide_collections,
+        "discoverable": shown.discoverable,
+        "indexable": shown.indexable,
+        "show_media": shown.show_media,
+        "show_media_replies": shown.show_media_replies,
+        "show_featured": shown.show_featured,
+        "attribution_domains": Vec::from_iter(profile.extras.iter().flat_map(|extras| &extras.attribution_domains)),
+    })
 }
 
 /// The `CredentialAccount` entity: an account with the settings that only its owner sees.

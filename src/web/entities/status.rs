@@ -19,6 +19,7 @@ use gaggle_base::id::Language;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
+use gaggle_protocol::model::posts::app::PostApp;
 
 /// A post, or a boost of one.
 #[derive(Clone, Serialize)]
@@ -47,7 +48,7 @@ pub struct Status<'a> {
     content: String,
     filtered: Vec<Value>,
     reblog: Option<Box<Self>>,
-    application: Option<()>,
+    application: Option<&'a PostApp>,
     account: &'a RawValue,
     media_attachments: Vec<Value>,
     mentions: Vec<Mention>,
@@ -83,14 +84,18 @@ pub fn names<'a>(posts: impl IntoIterator<Item = &'a PostView>) -> BTreeSet<Stri
     for post in posts.into_iter().flat_map(|post| post.quoted().into_iter().chain([post])) {
         names.insert(post.author.clone());
         names.extend(post.details.boosted_by.clone());
+        names.extend(post.details.recipient_names.iter().map(|name| name.to_lowercase()));
         names.extend(mentioned(post));
     }
     names
 }
 
 /// The lowercase names in a status's `mentions`: the recipients of a restricted post, or else the names in the text, up to
-/// the number that are notified.
+/// the number that are notified. A remote post may have further readers, whom it does not mention.
 pub fn mentioned(post: &PostView) -> BTreeSet<String> {
+    if post.visibility().is_restricted() && post.details.remote().is_some() {
+        return post.mentions().map(str::to_lowercase).collect();
+    }
     if post.visibility().is_restricted() {
         return post.details.recipient_names.iter().map(|name| name.to_lowercase()).collect();
     }
@@ -128,6 +133,7 @@ pub fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Opt
         id,
         url,
         account: &account.json,
+        application: None,
         mentions: Vec::new(),
         tags: Vec::new(),
         media_attachments: Vec::new(),
@@ -185,7 +191,7 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         content,
         filtered: super::filter::results(post),
         reblog: None,
-        application: None,
+        application: details.app.as_deref(),
         account: &author.json,
         media_attachments: attachments(post, base),
         mentions: mentioned(post).iter().filter_map(mention).collect(),

@@ -4,7 +4,7 @@ use url::Url;
 
 use super::fetch::Fetcher;
 use super::sanctions;
-use super::site::Site;
+use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::convert::{self, is_unseen};
 use gaggle_base::id::{PostText, UserId};
@@ -12,7 +12,7 @@ use gaggle_base::time::Wall;
 use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
 use gaggle_client::v2::remote::{
-    Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, remote_id,
+    Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, fetch_may_predate, remote_id,
 };
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, tagged};
 use gaggle_federation::discovery::Handle;
@@ -27,7 +27,40 @@ pub(super) struct Remote {
     pub(super) client: Client,
 }
 
+/// How current an actor document is known to be.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Source {
+    /// It may come from a [cache](fetch_may_predate).
+    Fetch,
+    /// It was fetched because a new activity contradicts what is stored, such as one that is signed with another key.
+    Confirmation,
+    Update,
+}
+
 impl Remote {
+    /// Whether the cluster has a capability of version 13 or later.
+    pub(super) fn supports(&self, capability: u16) -> bool {
+        self.state.version >= Some(capability)
+    }
+
+    fn profile(&self) -> RemoteProfile {
+        self.state.profile.remote.as_deref().cloned().unwrap_or_default()
+    }
+
+    /// Changes a part of the stored profile.
+    pub(super) async fn amend(&self, change: impl FnOnce(&mut RemoteProfile)) -> ApiResult<()> {
+        let mut profile = self.profile();
+        change(&mut profile);
+        let shown = &self.state.profile;
+        let draft = ActorDraft {
+            actor: self.actor.clone(),
+            display_name: shown.display_name.parse().ok(),
+            about: shown.about.parse().ok(),
+            indexable: shown.search_opt_out.is_none(),
+        };
+        write(&self.client, draft, &profile).await
+    }
+
     /// Whether the cluster joins replies to late parents, and hides missing posts, yet.
     pub(super) fn has_recovery(&self) -> bool {
         self.state.version >= Some(capability::INBOX_RECOVERY)
@@ -58,7 +91,7 @@ pub(super) async fn find(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remo
 /// Fetches and stores the account with exactly this URI.
 pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Remote> {
     let actor = fetch(fetcher, uri).await?;
-    store(fetcher, &actor).await
+    store(fetcher, &actor, Source::Fetch).await
 }
 
 /// Fetches an actor. If its server says that it is gone, the stored account is deleted.
@@ -82,20 +115,42 @@ pub(super) fn is_suspended_at_origin(state: &AccountState) -> bool {
 }
 
 /// Stores an authentic actor document. If the account was deleted, it returns.
-pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor) -> ApiResult<Remote> {
-    Box::pin(store_with(fetcher, actor, None)).await
+pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor, source: Source) -> ApiResult<Remote> {
+    Box::pin(store_with(fetcher, actor, source, None)).await
 }
 
 /// [`store`], perhaps with new details.
 pub(super) async fn store_with(
     fetcher: &mut Fetcher<'_>,
     actor: &Actor,
+    source: Source,
     details: Option<RemoteDetails>,
 ) -> ApiResult<Remote> {
     let (site, uri) = (fetcher.site, actor.id.as_str());
     site.check(&actor.id)?;
+    let earlier_handle = stored(site, uri).await?.map(|before| before.actor.handle);
+    let handle = handle(fetcher, actor, earlier_handle.as_deref()).await?;
+    // An `Update` may have arrived during that request.
     let before = stored(site, uri).await?;
-    let handle = handle(fetcher, actor, before.as_ref().map(|before| before.actor.handle.as_str())).await?;
+    let known = before.as_ref().map(Remote::profile).unwrap_or_default();
+    let reread = async || stored(site, uri).await?.ok_or_else(|| unavailable("The account is not stored yet"));
+    if let Some(before) = before.as_ref().filter(|before| source == Source::Fetch && !before.state.is_deleted)
+        && known.delivered.is_some_and(|at| fetch_may_predate(at, site.now()))
+    {
+        if details.is_some() {
+            before.amend(|profile| profile.details = details).await?;
+        }
+        return reread().await;
+    }
+    let mut profile = RemoteProfile { delivered: known.delivered, ..profile(actor, details.or(known.details)) };
+    if source == Source::Update {
+        profile.delivered = Some(site.now());
+        // The update may be due to this setting, which only the collections show.
+        profile
+            .details
+            .iter_mut()
+            .for_each(|details| details.hides_follows = details.hides_follows.filter(|hides| *hides));
+    }
     let mut remote = RemoteActor {
         uri: uri.to_owned(),
         handle: handle.clone(),
@@ -104,26 +159,18 @@ pub(super) async fn store_with(
         keys: actor.keys.iter().map(|key| (key.id.to_string(), key.pem.clone())).collect(),
         profile: Body::default(),
     };
-    let list_bytes = limits::REMOTE_PARTS_MAX * (size_of::<UserId>() + 2) + 16;
-    let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(&remote).len() + list_bytes);
-    let details = details.or_else(|| before.as_ref()?.state.profile.remote.as_ref()?.details.clone());
-    let split = space.and_then(|space| Body::split(uri, &profile(actor, details), space));
-    let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
     let client = site.client.as_remote(uri);
     if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
         while client.perform(Action::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
     }
-    if before.as_ref().is_none_or(|before| before.actor.profile != body) {
-        store_parts(&client, parts).await?;
-    }
-    remote.profile = body;
+    remote.profile = before.as_ref().map(|before| before.actor.profile.clone()).unwrap_or_default();
     let draft = ActorDraft {
         actor: remote,
         display_name: cut(&actor.name.replace(is_unseen, ""), limits::DISPLAY_NAME_CHARS_MAX, usize::MAX),
         about: cut(&actor.summary_text, limits::ABOUT_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX),
         indexable: actor.indexable,
     };
-    client.receive(Received::Actor(Box::new(draft))).await?;
+    write(&client, draft, &profile).await?;
     match before {
         None => sanctions::apply_to_new(site, actor, handle).await?,
         Some(before) if before.has_recovery() && (actor.suspended || is_suspended_at_origin(&before.state)) => {
@@ -131,7 +178,22 @@ pub(super) async fn store_with(
         }
         Some(_) => {}
     }
-    stored(site, uri).await?.ok_or_else(|| super::site::unavailable("The account is not stored yet"))
+    reread().await
+}
+
+/// Stores an account with a new profile. The draft has the body of the stored one.
+async fn write(client: &Client, mut draft: ActorDraft, profile: &RemoteProfile) -> ApiResult<()> {
+    let before = std::mem::take(&mut draft.actor.profile);
+    let uri = &draft.actor.uri;
+    let list_bytes = limits::REMOTE_PARTS_MAX * (size_of::<UserId>() + 2) + 16;
+    let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(&draft.actor).len() + list_bytes);
+    let split = space.and_then(|space| Body::split(uri, profile, space));
+    let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
+    if body != before {
+        store_parts(client, parts).await?;
+    }
+    draft.actor.profile = body;
+    Ok(client.receive(Received::Actor(Box::new(draft))).await?)
 }
 
 /// The handle of an actor. A server may name its accounts under its own domain, and under another only if that agrees.
@@ -167,6 +229,7 @@ fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
         discoverable: actor.discoverable,
         outbox: text(&actor.outbox),
         details,
+        delivered: None,
         suspended: actor.suspended.then_some(true),
         username: Some(actor.username.clone()).filter(|name| name.contains(char::is_uppercase)),
         featured: text(&actor.featured),

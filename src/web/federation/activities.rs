@@ -2,16 +2,16 @@
 
 use url::Url;
 
-use super::accounts::{self, Remote};
+use super::accounts::{self, Remote, Source};
 use super::drafts::Via;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
 use super::{consent, follows, moves, posts, reports};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
+use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{Object, Received, Toggle};
-use gaggle_client::v2::{Collection, Operation, PageOf, PostView, Timeline, Value, key_of};
+use gaggle_client::v2::{Collection, Operation, PageOf, PostId, PostView, Timeline, Value, key_of};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, same_origin};
 
 /// How much this host has of the other hosts' writes.
@@ -43,7 +43,8 @@ pub(super) async fn apply(
             };
             return match document {
                 Document::Actor(actor) if actor.id == activity.actor => {
-                    accounts::store(fetcher, &actor).await.map(drop)
+                    let source = if activity.is_trusted(object) { Source::Update } else { Source::Fetch };
+                    accounts::store(fetcher, &actor, source).await.map(drop)
                 }
                 Document::Object(note) if note.author == activity.actor => {
                     Box::pin(post(fetcher, sender, (&note, via(activity)), knowledge)).await
@@ -58,7 +59,11 @@ pub(super) async fn apply(
         Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
             let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
-            toggle.map(|toggle| Received::Toggle(id_of(site, activity), toggle))
+            let is_unlisted = activity.is_unlisted && sender.supports(capability::REMOTE_AUDIENCES);
+            toggle.map(|toggle| match toggle {
+                Toggle::Boost(post) if is_unlisted => Received::UnlistedBoost(id_of(site, activity), post),
+                toggle => Received::Toggle(id_of(site, activity), toggle),
+            })
         }
         Kind::Undo(object) => undo(site, activity, object).await?,
         Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
@@ -115,7 +120,19 @@ async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Ac
         return Ok(None);
     };
     check_followed(sender)?;
-    Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), posts::find(fetcher, object).await?)))
+    Ok(Some(Received::PrivateBoost(id_of(fetcher.site, activity), find_boosted(fetcher, activity, object).await?)))
+}
+
+/// The post with this URI that an activity boosts. Mastodon embeds an author's own followers-only post, which it would not
+/// serve to this site.
+async fn find_boosted(fetcher: &mut Fetcher<'_>, activity: &Activity, uri: &Url) -> ApiResult<PostId> {
+    if let Kind::Announce(object) = &activity.kind
+        && let Some(Document::Object(note)) = activity.trusted(object)
+        && posts::stored(fetcher.site, uri).await?.is_none()
+    {
+        return posts::store_fetched(fetcher, note).await;
+    }
+    posts::find(fetcher, uri).await
 }
 
 /// The URI of an activity. An activity without one gets a new id, so its redelivery is not recognised.
@@ -202,7 +219,7 @@ async fn toggle_with_fetch(
     let known = toggle(fetcher.site, activity).await?;
     if let Some(object) = boosted(activity).filter(|_| known.is_none()) {
         check_followed(sender)?;
-        return Ok(unless_permanent(posts::find(fetcher, object).await)?.map(Toggle::Boost));
+        return Ok(unless_permanent(find_boosted(fetcher, activity, object).await)?.map(Toggle::Boost));
     }
     Ok(known)
 }
@@ -257,10 +274,17 @@ async fn move_followers(fetcher: &mut Fetcher<'_>, from: &Url, to: &Url) -> ApiR
     let (site, old) = (fetcher.site, accounts::refresh(fetcher, from).await?);
     let new = match site.client.lookup_uri(to.as_str()).await?.and_then(Object::into_account) {
         Some(user) if site.is_local(to) => site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?,
-        Some(_) | None => accounts::refresh(fetcher, to).await?.state,
+        Some(_) | None => moves::with_aliases(fetcher, to).await?,
     };
     if from == to || !new.migration.aliases.contains(&old.actor.uri) {
         return Ok(());
     }
+    let old = accounts::stored(site, from.as_str()).await?.unwrap_or(old);
+    old.amend(|profile| {
+        profile.migration.moved_to = Some(to.to_string());
+        profile.delivered = Some(site.now());
+    })
+    .await?;
+    site.gateway.forget(&old.state.profile.name);
     moves::carry_over(site, old.user, new.profile.user).await
 }

@@ -13,7 +13,7 @@ use url::Url;
 
 use super::recipients::{self, Destination};
 use super::site::{Site, unavailable};
-use super::{envelopes, followers};
+use super::{envelopes, followers, forwarding};
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
@@ -71,8 +71,31 @@ impl Shared {
 #[derive(Default)]
 struct Terms {
     summary: Option<Summary>,
+    importance: Importance,
+}
+
+/// What it means if a server does not get an activity.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Importance {
+    /// It keeps something that is wrong.
+    #[default]
+    Correction,
     /// See [`Activity::is_news`].
-    is_news: bool,
+    News,
+    /// Many servers reject a forwarded activity, or fail while its origin is down. That must not hold up our own.
+    Forwarded,
+}
+
+impl Importance {
+    fn of(activity: &Activity) -> Self {
+        if matches!(activity, Activity::Forward(..)) {
+            Self::Forwarded
+        } else if activity.is_news() {
+            Self::News
+        } else {
+            Self::Correction
+        }
+    }
 }
 
 /// The server of an attempt, one of its inboxes if the attempt got that far, and the result.
@@ -213,7 +236,14 @@ impl Sender {
             if !progress.is_empty() {
                 self.site.client.write_all(progress.iter().flat_map(Progress::operations).collect()).await?;
             }
-            progress.into_iter().for_each(|one| self.deliveries.stored(self.site.now(), one));
+            let mut removals = Vec::new();
+            for one in progress {
+                if let Progress::Finished(key) = one {
+                    removals.extend(self.deliveries.get(key).into_iter().flat_map(forwarding::removals));
+                }
+                self.deliveries.stored(self.site.now(), one);
+            }
+            self.site.client.write_in_batches(removals).await?;
             if is_last && count >= all {
                 return Ok(());
             }
@@ -293,6 +323,10 @@ async fn queues(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeSet<ServerId
 }
 
 async fn prepare(site: &Site, key: KeyHash, outgoing: &Outgoing) -> ApiResult<Prepared> {
+    if let Activity::Forward(_, keys) = &outgoing.activity {
+        let bodies = Vec::from_iter(forwarding::load(site, keys).await?);
+        return Ok(Prepared { bodies, servers: recipients::of(site, outgoing).await?, followers: None });
+    }
     let documents = Box::pin(envelopes::render(site, key, outgoing)).await?;
     let Some(first) = documents.first() else { return Ok(Prepared::default()) };
     let is_for_followers = matches!(outgoing.activity, Activity::Create(_))
@@ -308,7 +342,7 @@ async fn attempt(site: &Site, outgoing: &Outgoing, prepared: &Prepared, server: 
     let digest = prepared.followers.as_ref().map(|all| all.get(&server).copied().unwrap_or_default());
     let summary = digest.and_then(|digest| followers::summary(site, outgoing.actor, digest));
     let (actor, mut result) = (envelopes::actor(site, outgoing), Attempt::Skipped);
-    let terms = Terms { summary, is_news: outgoing.activity.is_news() };
+    let terms = Terms { summary, importance: Importance::of(&outgoing.activity) };
     let (inboxes, mut missing) = (prepared.servers.get(&server).map_or(&[][..], |to| to.inboxes.as_slice()), None);
     for inbox in inboxes {
         for body in &prepared.bodies {
@@ -337,18 +371,22 @@ async fn post(site: &Site, actor: &str, inbox: &Url, body: &[u8], terms: &Terms)
     let summary = terms.summary.as_ref().map(|summary| (HEADER, summary.to_string()));
     let Ok(mut headers) = site.sign_with(actor, "POST", inbox, Some(body), summary) else { return Attempt::Postponed };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
+    let is_forwarded = terms.importance == Importance::Forwarded;
     let response = match site.gateway.outbound.post(inbox, headers, body.to_vec()).await {
         Ok(response) if response.status.is_success() => return Attempt::Delivered,
         Ok(response) => response,
+        Err(OutboundError::Failed(reason)) if is_forwarded => return Attempt::Declined(reason),
         // A name may resolve to a forbidden address only for a while.
         Err(OutboundError::Forbidden(reason) | OutboundError::Failed(reason)) => return Attempt::Failed(reason, None),
     };
     let error = format!("it responds with {}", response.status);
     match response.status {
+        status if is_forwarded && status.is_server_error() => Attempt::Declined(error),
+        _ if is_forwarded && !response.is_transient() => Attempt::Skipped,
         // A server responds with 401 while it cannot fetch our key.
         StatusCode::UNAUTHORIZED | StatusCode::INTERNAL_SERVER_ERROR => Attempt::Rejected(error),
         // A server that has blocked this site does not want the posts of that time when the block ends.
-        StatusCode::FORBIDDEN if terms.is_news => Attempt::Refused(error),
+        StatusCode::FORBIDDEN if terms.importance == Importance::News => Attempt::Refused(error),
         StatusCode::FORBIDDEN | StatusCode::NOT_FOUND => Attempt::Declined(error),
         StatusCode::NOT_IMPLEMENTED => Attempt::Refused(error),
         _ if response.is_transient() => Attempt::Failed(error, response.retry_after(site.now().0 / 1_000_000)),

@@ -68,6 +68,11 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_sus
         image: picture(profile.header.as_deref()),
         fields: each("fields").iter().map(|field| (text(&field["name"]), text(&field["value"]))).collect(),
         emojis: emojis(&each("emojis")),
+        attribution_domains: profile
+            .extras
+            .as_ref()
+            .map(|extras| extras.attribution_domains.clone())
+            .unwrap_or_default(),
         also_known_as: migration.aliases.clone(),
         moved_to: migration.moved_to.clone(),
         ..bare
@@ -157,6 +162,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
 async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: LocalNote) -> ApiResult<LocalNote> {
     let details = &post.details;
     note.quote = details.federated.as_ref().and_then(|federated| federated.pending_quote.clone());
+    note.revoked_quote = details.federated.as_ref().and_then(|federated| federated.revoked_quote.clone());
     if let Some(quoted) = post.quoted()
         && let Some(federated) = &quoted.details.federated
     {

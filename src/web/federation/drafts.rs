@@ -10,8 +10,8 @@ use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::{Hashtag, KeyHash, PostText, UserId};
 use gaggle_base::time::{Wall, micros};
-use gaggle_base::{build, limits};
-use gaggle_client::v2::federation_model::{Arrival, RemoteDraft};
+use gaggle_base::{build, capability, limits};
+use gaggle_client::v2::federation_model::{Arrival, RemoteDraft, is_of_gaggle};
 use gaggle_client::v2::remote::{Body, BodyPart, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally};
 use gaggle_client::v2::{Poll, PostId, Presentation, Visibility, key_of};
 use gaggle_client::{Part, parts};
@@ -50,6 +50,8 @@ impl References {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Via {
     Create,
+    /// A request to approve it as a quote.
+    QuoteRequest,
     /// An `Update`, with the hash of its id.
     Update(UserId),
     Fetch,
@@ -63,7 +65,7 @@ pub(super) fn of(
     via: Via,
 ) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
     let (arrival, update) = match via {
-        Via::Create => (Arrival::Create, None),
+        Via::Create | Via::QuoteRequest => (Arrival::Create, None),
         Via::Update(key) => (Arrival::Update, author.has_recovery().then_some(key)),
         Via::Fetch => (Arrival::Fetch, None),
     };
@@ -79,7 +81,14 @@ pub(super) fn of(
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
     let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && author.has_recovery());
     let missing_parent = missing_parent.map(|uri| key_of(uri.as_str()));
+    // Mastodon sends the post before its request. An earlier release of Gaggle sends no request at all.
+    let asks = matches!(via, Via::QuoteRequest) || (note.asks_consent && !is_of_gaggle(&author.actor.uri));
+    let has_approver = asks
+        && visibility == Visibility::Private
+        && note.quote.as_ref().is_some_and(|quoted| site.is_local(quoted))
+        && author.supports(capability::REMOTE_AUDIENCES);
     let mut draft = RemoteDraft {
+        approver: known.quote.as_ref().filter(|_| has_approver).map(|quoted| quoted.author),
         state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
         post: RemotePost {
             key: KeyHash::NOBODY,
@@ -111,7 +120,7 @@ pub(super) fn of(
 /// The date at which a post is listed, unless it is news.
 pub(super) fn backdated(site: &Site, note: &Note, via: Via) -> Option<Wall> {
     let news_age = match via {
-        Via::Create => return None,
+        Via::Create | Via::QuoteRequest => return None,
         Via::Update(_) => EDITED_NEWS_AGE,
         Via::Fetch => NEWS_AGE,
     };

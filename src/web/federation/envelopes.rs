@@ -115,6 +115,7 @@ impl Envelope<'_> {
             }
             Activity::DeleteAccount => Some(self.broadcast("Delete", self.actor.clone().into(), Visibility::Public)),
             Activity::Report(key) => self.report(*key).await?,
+            Activity::Forward(..) => None,
             Activity::Vote(post) => return self.votes(post).await,
         }))
     }

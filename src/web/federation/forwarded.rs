@@ -1,19 +1,29 @@
 //! Applies the activities that an account other than their actor passes on, such as a reply for a thread's readers.
 //!
 //! The copy is not trusted, so its object is fetched from the origin. As in [`activities`], 404 means that further
-//! writes could change the result.
+//! writes could change the result. If the origin still serves an older version, a job fetches it again.
+
+use std::sync::Arc;
 
 use url::Url;
 
 use super::accounts::{self, Remote};
 use super::activities::{self, Knowledge};
-use super::fetch::Fetcher;
+use super::drafts::Via;
+use super::fetch::{Bounds, Fetcher};
+use super::site::{Site, unless_permanent};
 use super::{consent, posts};
 use crate::error::{ApiError, ApiResult};
+use crate::retry::Retry;
+use crate::server::federation::Work;
+use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
+use gaggle_base::time::{Wall, micros};
+use gaggle_base::{capability, limits};
 use gaggle_client::v2::PostId;
-use gaggle_client::v2::federation_model::Received;
-use gaggle_federation::{Activity, Document, Kind};
+use gaggle_client::v2::federation_model::{Object, Received};
+use gaggle_federation::{Activity, Document, Kind, authority};
+use gaggle_protocol::model::job::{Job, Task};
 
 /// Applies an activity that its actor has not signed.
 pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, knowledge: Knowledge) -> ApiResult<()> {
@@ -27,7 +37,15 @@ pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, knowle
     {
         let note = posts::fetch(fetcher, id).await?;
         let author = accounts::find(fetcher, &note.author).await?;
-        return activities::post(fetcher, &author, (&note, activities::via(activity)), knowledge).await;
+        // Only as a fetch are the votes of a poll compared with the stored ones.
+        let via = if note.poll.is_some() { Via::Fetch } else { activities::via(activity) };
+        activities::post(fetcher, &author, (&note, via), knowledge).await?;
+        if let Some(Document::Object(claimed)) = object.embedded()
+            && claimed.updated > note.updated
+        {
+            fetch_later(site, &note.id, claimed.updated.map(Wall)).await?;
+        }
+        return Ok(());
     }
     if let Kind::Delete(object) = &activity.kind { delete(fetcher, &activity.actor, object).await } else { Ok(()) }
 }
@@ -82,7 +100,40 @@ async fn delete_stored(fetcher: &mut Fetcher<'_>, author: &Remote, uri: &Url, po
         // Anybody can claim to forward a delete, and a 404 may come from a proxy.
         Err(error) if error.is_not_found() && !error.is_gone() && author.has_recovery() => Received::Missing,
         Err(error) if error.is_not_found() => Received::Delete,
-        result => return result.map(drop),
+        Err(error) => return Err(error),
+        Ok(_) => return fetch_later(site, uri, None).await,
     };
     Ok(author.client.receive(received(uri.to_string())).await?)
+}
+
+/// Stores the job that confirms an edit with this date, or else a delete, once the cache of the post's server has expired.
+async fn fetch_later(site: &Site, uri: &Url, updated: Option<Wall>) -> ApiResult<()> {
+    let Some(post) = posts::stored(site, uri).await? else { return Ok(()) };
+    let has_budget = site.federation.take(Work::ForwardOfServer, &format!("fetches from {}", authority(uri))).is_ok();
+    if !has_budget || !site.client.supports(capability::FORWARDING).await? {
+        return Ok(());
+    }
+    // With a round deadline, the copies that several servers forward cause one job.
+    let deadline = Wall((site.now().0 + micros(limits::REMOTE_CACHE_AGE)).next_multiple_of(60_000_000));
+    let due = if updated.is_some() { site.now() } else { deadline };
+    Ok(site.client.enqueue_job(&Job::new(Task::Refetch(post, updated, deadline), due)).await?)
+}
+
+/// One attempt of that job.
+pub(crate) async fn refetch(
+    gateway: &Arc<Gateway>,
+    post: &PostId,
+    updated: Option<Wall>,
+    deadline: Wall,
+) -> Result<(), Retry> {
+    let Some(site) = &Site::when_ready(gateway).await else { return Ok(()) };
+    let uri = site.client.uri_of(Object::Post(post.clone())).await?;
+    let Some(uri) = uri.and_then(|uri| uri.parse().ok()) else { return Ok(()) };
+    let may_be_cached = site.now() < deadline;
+    match unless_permanent(posts::refresh(&mut Fetcher::within(site, Bounds::SINGLE), &uri, post).await)? {
+        Some(note) if may_be_cached && note.updated.map(Wall) < updated => {
+            Err(Retry::of("its server still serves an older version"))
+        }
+        Some(_) | None => Ok(()),
+    }
 }

@@ -12,7 +12,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 
-use super::accounts::Remote;
+use super::accounts::{Remote, Source};
 use super::fetch::Fetcher;
 use super::site::{KNOWN_ELSEWHERE, Site, is_transient, unavailable, unless_permanent};
 use super::{accounts, followers, relays, sanctions, signer, unknown};
@@ -67,7 +67,9 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
     if is_own && may_have_returned(&sender, &activity) && site.check(&activity.actor).is_ok() {
         let limited = site.federation.take(Work::KeyFetch, &sender.actor.uri);
         limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
-        sender = unless_permanent(accounts::refresh(fetcher, &activity.actor).await)?.unwrap_or(sender);
+        if let Some(actor) = unless_permanent(accounts::fetch(fetcher, &activity.actor).await)? {
+            sender = unless_permanent(accounts::store(fetcher, &actor, Source::Confirmation).await)?.unwrap_or(sender);
+        }
     }
     if !is_own {
         site.check(signature.key_id())?;

@@ -12,6 +12,7 @@
 //! | [`relays`] | subscribes to relays, and stores what they pass on |
 //! | [`inbox`], [`activities`] | verify an activity, and apply it |
 //! | [`forwarded`], [`reports`] | an activity that another account passes on; a `Flag` |
+//! | [`forwarding`] | passes a remote author's signed activity on to the followers of local accounts |
 //! | [`unknown`] | an activity about something that only another host may know |
 //! | [`deferred`], [`replay`] | store such an activity, and apply it later |
 //! | [`follows`] | corrects a server that believes in a follow which this site lacks |
@@ -40,7 +41,8 @@ mod fetch;
 mod fetchers;
 mod followers;
 mod follows;
-mod forwarded;
+pub(crate) mod forwarded;
+mod forwarding;
 mod inbox;
 pub mod links;
 mod missing;

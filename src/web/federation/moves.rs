@@ -1,5 +1,7 @@
 //! Carries local users' follows, lists, blocks, mutes and notes over to an account's successor.
 
+use url::Url;
+
 use super::accounts;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
@@ -16,7 +18,15 @@ const PAGE: u32 = 100;
 pub async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState> {
     let state = site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?;
     let Some(actor) = &state.actor else { return Ok(state) };
-    Ok(accounts::refresh(&mut Fetcher::new(site), &actor.uri.parse().map_err(ApiError::internal)?).await?.state)
+    with_aliases(&mut Fetcher::new(site), &actor.uri.parse().map_err(ApiError::internal)?).await
+}
+
+/// Fetches an account. It has the aliases of that document and of a recent `Update`, because either may be the newer one.
+pub(super) async fn with_aliases(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<AccountState> {
+    let actor = accounts::fetch(fetcher, uri).await?;
+    let mut state = accounts::store(fetcher, &actor, accounts::Source::Fetch).await?.state;
+    state.migration.aliases.extend(actor.also_known_as.iter().map(Url::to_string));
+    Ok(state)
 }
 
 /// The move with a primary before version 13. Only the old account sees all its followers.

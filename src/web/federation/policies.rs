@@ -7,9 +7,9 @@ use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
-use gaggle_client::v2::PostId;
-use gaggle_client::v2::consent::{Group, Interaction, InteractionRule};
+use gaggle_client::v2::consent::{Group, Interaction, InteractionRule, Stamps};
 use gaggle_client::v2::federation_model::{Object, Received, remote_post_id};
+use gaggle_client::v2::{Collection, PostId, RecordKey};
 use gaggle_federation::{Document, Note, PUBLIC, Policy, Rule, same_origin};
 
 /// The most groups in one list of a rule, chosen so that the eight lists of a policy fit in a record.
@@ -53,14 +53,22 @@ pub(super) async fn verify_stamp(
     quoted: &PostId,
 ) -> ApiResult<()> {
     let site = fetcher.site;
-    let Some((uri, target)) =
-        note.stamp.as_ref().zip(note.quote.as_ref()).filter(|(uri, target)| same_origin(uri, target))
+    let quote = remote_post_id(author.user, note.id.as_str());
+    // A post drops a stamp that has been revoked. Its issuer must confirm that, because this version may be an old one.
+    let stamp = match &note.stamp {
+        Some(stamp) => Some(stamp.clone()),
+        None => {
+            let stored =
+                site.client.account_record(quoted.author, Collection::Stamps, RecordKey::Post(quote.clone())).await?;
+            stored.get::<Stamps>().and_then(|stamps| stamps.quote?.parse().ok())
+        }
+    };
+    let Some((uri, target)) = stamp.as_ref().zip(note.quote.as_ref()).filter(|(uri, target)| same_origin(uri, target))
     else {
         return Ok(());
     };
     let approver = site.client.uri_of(Object::Account(quoted.author)).await?.unwrap_or_default();
     let Some(approver) = accounts::stored(site, &approver).await? else { return Ok(()) };
-    let quote = remote_post_id(author.user, note.id.as_str());
     let received = match fetcher.document(uri).await {
         Ok(Document::Stamp(stamp))
             if stamp.author.as_str() == approver.actor.uri && stamp.quoting == note.id && stamp.quoted == *target =>

@@ -6,17 +6,17 @@ use std::time::Duration;
 use url::Url;
 
 use super::fetch::{Bounds, Fetcher};
-use super::site::Site;
+use super::site::{Site, is_transient};
 use super::{accounts, links, posts};
 use crate::entities::account::link_in_html;
-use crate::error::ApiResult;
+use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::federation_model::{Received, remote_post_id};
 use gaggle_client::v2::remote::{RemoteDetails, remote_id};
 use gaggle_client::v2::{PostId, Profile};
-use gaggle_federation::{Document, Kind, Note, Reference, same_origin};
+use gaggle_federation::{Collection, Document, Kind, Note, Reference, same_origin};
 
 /// The posts that one request wants, which is the API's largest page, and the pages that it reads for them.
 const POSTS_WANTED: usize = 40;
@@ -33,9 +33,9 @@ pub(super) async fn refresh(site: &Site, uri: &Url, profile: &Profile) -> ApiRes
     let fetcher = &mut Fetcher::within(site, Bounds::SINGLE);
     let actor = accounts::fetch(fetcher, uri).await?;
     let before = profile.remote.as_ref().and_then(|remote| remote.details.clone()).unwrap_or_default();
-    let size = |collection: &Option<Url>| {
+    let open = |collection: &Option<Url>| {
         let (mut fetcher, collection) = (fetcher.hurried(COUNT_WAIT), collection.clone());
-        async move { u32::try_from(fetcher.page(&Reference::Link(collection?), uri).await.ok()?.total?).ok() }
+        async move { fetcher.page(&Reference::Link(collection.ok_or_else(ApiError::not_found)?), uri).await }
     };
 
     let pages = actor.fields.iter().filter_map(|field| link_in_html(&field.value)).collect();
@@ -43,17 +43,28 @@ pub(super) async fn refresh(site: &Site, uri: &Url, profile: &Profile) -> ApiRes
     let own = Vec::from_iter(actor.url.iter().chain([uri]).filter(|page| same_origin(page, uri)).map(Url::to_string));
     let verified = links::verified(site, pages, &own, &before.verified_links);
     let (followers, following, posts, verified_links) =
-        tokio::join!(size(&actor.followers), size(&actor.following), size(&actor.outbox), verified);
+        tokio::join!(open(&actor.followers), open(&actor.following), open(&actor.outbox), verified);
+    let size = |collection: &ApiResult<Collection>| u32::try_from(collection.as_ref().ok()?.total?).ok();
     let details = RemoteDetails {
-        followers: followers.or(before.followers),
-        following: following.or(before.following),
-        posts: posts.or(before.posts),
+        followers: size(&followers).or(before.followers),
+        following: size(&following).or(before.following),
+        posts: size(&posts).or(before.posts),
+        hides_follows: is_hidden(&followers).max(is_hidden(&following)).or(before.hides_follows),
         verified_links,
     };
-    accounts::store_with(fetcher, &actor, Some(details)).await?;
+    accounts::store_with(fetcher, &actor, accounts::Source::Fetch, Some(details)).await?;
     site.gateway.forget(&profile.name);
     let Some(successor) = &actor.moved_to else { return Ok(()) };
     accounts::find(fetcher, successor).await.map(drop)
+}
+
+/// Whether a server withholds the members of a collection, if its response shows that. Mastodon gives only their number,
+/// and Misskey responds with 403.
+fn is_hidden(collection: &ApiResult<Collection>) -> Option<bool> {
+    match collection {
+        Ok(collection) => Some(collection.first.is_none() && collection.items.is_empty()),
+        Err(error) => (!is_transient(error) && !error.is_not_found()).then_some(true),
+    }
 }
 
 /// Stores an account's newest and pinned posts, or the next ones before a date.

@@ -20,6 +20,7 @@ use crate::worker::{Step, Worker};
 use gaggle_base::id::{HostId, KeyHash};
 use gaggle_base::limits;
 use gaggle_base::steady::SteadyTime;
+use gaggle_client::v2::delivery_model::DeferredActivity;
 use gaggle_client::{Barrier, LocalStatus, Reached};
 use gaggle_federation::{Activity, Document, Kind};
 use gaggle_protocol::wire::health::DEFERRED_WAITING;
@@ -130,14 +131,15 @@ impl Pass {
             return Ok(true);
         }
         let knowledge = if missing.is_empty() { Knowledge::Complete } else { Knowledge::Partial };
-        let applied = unless_permanent(self.apply(&content.signer, &activity, knowledge).await)?;
+        let applied = unless_permanent(self.apply(content, &activity, knowledge).await)?;
         attempts.insert(one.keys.clone(), missing);
         Ok(applied != Some(Applied::Unknown) || knowledge == Knowledge::Complete)
     }
 
     /// Blocks and suspensions count as they are now.
-    async fn apply(&self, signer: &str, activity: &Activity, knowledge: Knowledge) -> ApiResult<Applied> {
+    async fn apply(&self, content: &DeferredActivity, activity: &Activity, knowledge: Knowledge) -> ApiResult<Applied> {
         let site = &self.site;
+        let signer = &content.signer;
         if !inbox::is_retraction(activity) || signer != activity.actor.as_str() {
             site.check(&signer.parse().map_err(ApiError::invalid)?)?;
         }
@@ -145,6 +147,6 @@ impl Pass {
         if inbox::is_ignored(site, &signer, activity).await? {
             return Ok(Applied::Done);
         }
-        unknown::attempt(&mut Fetcher::new(site), &signer, activity, knowledge).await
+        unknown::attempt(&mut Fetcher::new(site), &signer, activity, &content.document, knowledge).await
     }
 }

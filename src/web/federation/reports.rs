@@ -7,14 +7,15 @@ use url::Url;
 use super::accounts::{Remote, cut};
 use super::site::Site;
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::limits;
+use gaggle_base::{capability, limits};
 use gaggle_client::Barrier;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::reads;
 use gaggle_federation::authority;
 
-/// A report about a local account, or about remote posts that address one. It has the posts that the reporter may read.
+/// A report about a local account, or about remote posts that address one. It has the posts that any account
+/// of the reporter's server may read.
 pub(super) async fn of(site: &Site, sender: &Remote, objects: &[Url], comment: &str) -> ApiResult<Option<Report>> {
     let origin = sender.actor.uri.parse().ok();
     if origin.and_then(|uri| site.rules.of(authority(&uri))).is_some_and(|rule| rule.rejects_reports) {
@@ -38,7 +39,13 @@ pub(super) async fn of(site: &Site, sender: &Remote, objects: &[Url], comment: &
     };
     let (mut posts, mut addressed) = (Vec::new(), BTreeSet::new());
     for post in found.iter().flatten().cloned().filter_map(Object::into_post).filter(|post| post.author == account) {
-        let Some(view) = site.client.federated_post(sender.user, post.clone()).await? else { continue };
+        let reader = match sender.supports(capability::REMOTE_AUDIENCES) {
+            true => site.client.read(reads::federation::reader_at_server(sender.user, post.clone())).await?,
+            false => None,
+        };
+        let Some(view) = site.client.federated_post(reader.unwrap_or(sender.user), post.clone()).await? else {
+            continue;
+        };
         addressed
             .extend(view.details.mentioned_ids().chain(view.details.reply_to.as_ref().map(|parent| parent.author)));
         posts.push(post);

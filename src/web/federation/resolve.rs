@@ -57,7 +57,9 @@ pub fn any<'a>(site: &'a Site, text: &'a str) -> BoxFuture<'a, ApiResult<Object>
             return site.client.lookup_uri(local.as_str()).await?.ok_or_else(ApiError::not_found);
         }
         match document? {
-            Document::Actor(actor) => Ok(Object::Account(accounts::store(fetcher, &actor).await?.user)),
+            Document::Actor(actor) => {
+                Ok(Object::Account(accounts::store(fetcher, &actor, accounts::Source::Fetch).await?.user))
+            }
             Document::Object(note) if note.vote().is_none() => {
                 posts::store_fetched(fetcher, &note).await.map(Object::Post)
             }

@@ -78,5 +78,5 @@ pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, parts: &Parts, signature: &
     if !actor.keys.iter().any(|own| [&own.id, &actor.id].contains(&key) && signature.verify(&own.pem)) {
         return Err(unauthorized("the signature does not match the key"));
     }
-    accounts::store(fetcher, &actor).await
+    accounts::store(fetcher, &actor, accounts::Source::Confirmation).await
 }

@@ -12,7 +12,7 @@ use super::accounts::{self, Remote};
 use super::activities::{self, Knowledge};
 use super::fetch::Fetcher;
 use super::site::{Site, unavailable, unless_permanent};
-use super::{consent, deferred, forwarded};
+use super::{consent, deferred, forwarded, forwarding};
 use crate::error::ApiResult;
 use gaggle_base::limits;
 use gaggle_client::Barrier;
@@ -48,7 +48,7 @@ pub(super) async fn apply(
     } else if is_post && lacks_target(site, &signer, activity).await? {
         // The post could be stored without its quote or a recipient, but neither can be added later.
         Barrier::CURRENT
-    } else if attempt(fetcher, &signer, activity, Knowledge::Unchecked).await? == Applied::Done {
+    } else if attempt(fetcher, &signer, activity, body, Knowledge::Unchecked).await? == Applied::Done {
         return Ok(());
     } else if lacks_target(site, &signer, activity).await? {
         Barrier::CURRENT
@@ -58,7 +58,7 @@ pub(super) async fn apply(
     let reached = site.client.wait_at(barrier).await?;
     let knowledge = if reached.is_complete() { Knowledge::Complete } else { Knowledge::Partial };
     let signer = accounts::stored(site, &signer.actor.uri).await?.unwrap_or(signer);
-    if attempt(fetcher, &signer, activity, knowledge).await? == Applied::Done
+    if attempt(fetcher, &signer, activity, body, knowledge).await? == Applied::Done
         || reached.is_complete()
         || deferred::try_store(site, &signer, (activity, body), &reached).await?
     {
@@ -76,6 +76,7 @@ pub(super) async fn attempt(
     fetcher: &mut Fetcher<'_>,
     signer: &Remote,
     activity: &Activity,
+    body: &[u8],
     knowledge: Knowledge,
 ) -> ApiResult<Applied> {
     let result = if signer.actor.uri != activity.actor.as_str() {
@@ -83,7 +84,10 @@ pub(super) async fn attempt(
     } else if let Some(change) = forwarded::announced_change(activity) {
         Box::pin(forwarded::apply_announced(fetcher, change, knowledge)).await
     } else {
-        Box::pin(activities::apply(fetcher, signer, activity, knowledge)).await
+        match Box::pin(activities::apply(fetcher, signer, activity, knowledge)).await {
+            Ok(()) => Box::pin(forwarding::queue(fetcher.site, signer, activity, body)).await,
+            failed => failed,
+        }
     };
     match result {
         Err(error) if error.is_not_found() => Ok(Applied::Unknown),

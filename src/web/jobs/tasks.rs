@@ -8,6 +8,7 @@ use super::slot::Slot;
 use super::{poll_end, preview, publish, severance, twins};
 use crate::alerts::delivery;
 use crate::error::ApiError;
+use crate::federation::forwarded;
 use crate::oauth::{letters, mail};
 use crate::outbound::OutboundError;
 use crate::retry::Retry;
@@ -46,6 +47,9 @@ pub(super) async fn perform(
         }
         Task::PushStaff(owner, key, at, topic) => {
             pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: Some(topic) }, slot).await
+        }
+        Task::Refetch(post, updated, deadline) => {
+            Box::pin(forwarded::refetch(gateway, post, *updated, *deadline)).await
         }
         Task::Alert(key, at, channel) => delivery::run(gateway, *key, *at, *channel).await,
     }

@@ -1,5 +1,7 @@
 //! Registered apps. A registration is [provisional](crate::server::app_slots) until a user authorizes the app.
 
+use std::sync::PoisonError;
+
 use serde::{Deserialize, Serialize};
 
 use crate::error::{ApiError, ApiResult};
@@ -8,12 +10,16 @@ use crate::scopes::Scopes;
 use crate::server::app_slots::Slots;
 use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
+use gaggle_base::capability;
 use gaggle_base::id::{KeyHash, PostText, PublicKey};
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
+use gaggle_protocol::model::posts::app::PostApp;
 
 /// The most characters in a registration, as in [`Collection::App`].
 const JSON_CHARS_MAX: usize = 1_000;
+/// The most apps whose names a gateway keeps.
+const CACHED_APPS_MAX: usize = 10_000;
 
 /// An app's registration. The cluster stores it as JSON.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -77,6 +83,24 @@ pub async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
 async fn store_permanently(gateway: &Gateway, key: PublicKey, text: PostText) -> ApiResult<()> {
     gateway.client().on_behalf_of(key).write(Operation::set_own(Collection::App, Value::Text(text))).await?;
     Ok(())
+}
+
+/// What a new post says about the app with this client id. No post fails for the lack of it.
+pub async fn for_post(gateway: &Gateway, id: Option<&str>) -> Option<Box<PostApp>> {
+    let id = id.filter(|id| !id.is_empty())?;
+    let cache = || gateway.post_apps.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(app) = cache().get(id) {
+        return Some(Box::new(app.clone()));
+    }
+    gateway.client().supports(capability::POST_APPS).await.ok().filter(|is_supported| *is_supported)?;
+    let app = Box::pin(find_app(gateway, id)).await.ok()?;
+    let app = PostApp::new(&app.name, app.website.as_deref());
+    let mut cache = cache();
+    if cache.len() >= CACHED_APPS_MAX {
+        cache.pop_first();
+    }
+    cache.insert(id.to_owned(), app.clone());
+    Some(Box::new(app))
 }
 
 /// Looks up an app by its client id.

@@ -88,6 +88,11 @@ pub fn if_known<'de, D: Deserializer<'de>, T: DeserializeOwned>(input: D) -> Res
     Ok(Verbatim::deserialize(input)?.0.as_deref().and_then(variant))
 }
 
+/// Reads a list for which empty differs from missing.
+pub fn present<'de, D: Deserializer<'de>>(input: D) -> Result<Option<Vec<String>>, D::Error> {
+    Vec::deserialize(input).map(Some)
+}
+
 /// An optional number. A value that is not a number counts as missing.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct Number(pub Option<u64>);

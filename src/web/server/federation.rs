@@ -11,6 +11,7 @@ use url::Url;
 use super::deferred_quota::Usage;
 use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::topology::FederationConfig;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
@@ -82,6 +83,10 @@ pub(crate) enum Work {
     Refresh,
     /// A background request to a domain.
     BackgroundFetch,
+    /// An activity of an account that the site forwards.
+    ForwardOfAccount,
+    /// The same for a server, or a later fetch that it causes.
+    ForwardOfServer,
 }
 
 /// The state of a gateway on a site that federates.
@@ -98,7 +103,7 @@ pub struct Federation {
     /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
     loaded: watch::Sender<Option<Result<Loaded, String>>>,
     started: Instant,
-    budgets: Mutex<[Budget<UserId>; 5]>,
+    budgets: Mutex<[Budget<UserId>; 7]>,
 }
 
 impl Federation {
@@ -121,6 +126,8 @@ impl Federation {
                 Budget::new(1, 15 * minute),
                 Budget::new(3, minute),
                 Budget::new(DOMAIN_FETCHES_MAX, 5 * minute),
+                Budget::new(limits::ACCOUNT_FORWARDS_MAX, 60 * minute),
+                Budget::new(limits::SERVER_FORWARDS_MAX, 60 * minute),
             ]),
         }
     }

@@ -36,6 +36,7 @@ use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
 use gaggle_node::demo::DemoFolder;
 use gaggle_node::files::Files;
+use gaggle_protocol::model::posts::app::PostApp;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
 /// every request made on the user's behalf.
@@ -78,6 +79,8 @@ pub struct Gateway {
     /// Background tasks. They end with the process.
     pub tasks: Tracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
+    /// The apps that have posted, by their client ids. A registration never changes.
+    pub(crate) post_apps: Mutex<BTreeMap<String, PostApp>>,
     pub passwords: PasswordHasher,
     pub upload_slots: UploadSlots,
     /// The slots for apps and their tokens that requests may be about to write, by owner.
@@ -125,6 +128,7 @@ impl Gateway {
             accounts: AccountCache::default(),
             statuses: StatusCache::default(),
             tokens: Mutex::default(),
+            post_apps: Mutex::default(),
             file_cache: FileCache::default(),
             file_lookups: SharedLookups::default(),
             site: SiteCache::default(),

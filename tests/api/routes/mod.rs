@@ -8,6 +8,7 @@ mod cache;
 mod decoding;
 mod documented;
 mod everyday;
+mod expectations;
 mod forms;
 mod jobs;
 mod oauth;

@@ -1,5 +1,7 @@
 //! The network between the sites, which delays, repeats and refuses requests.
 
+use std::collections::BTreeMap;
+
 use axum::body::{Body, Bytes};
 use axum::http::{Method, Request, Response};
 use serde_json::Value;
@@ -11,6 +13,7 @@ use gaggle_web::SimulatedNetwork;
 
 /// The longest delay of a request, and of its repeat.
 const DELAY_MS: usize = 3_000;
+const CACHE_MS: usize = 180_000;
 
 type Responder = oneshot::Sender<Response<Body>>;
 
@@ -48,6 +51,10 @@ pub(super) struct Network {
     pub(super) gone: Vec<String>,
     /// The number of documents that were requested.
     pub(super) fetches: usize,
+    /// How far the date is ahead of the virtual time.
+    pub(super) skipped_ms: usize,
+    /// Documents by their ids, each with the date at which it expires.
+    cache: BTreeMap<String, (usize, Bytes)>,
     dice: Dice,
     /// The requests of each host.
     sources: Vec<mpsc::Receiver<(Request<Vec<u8>>, Responder)>>,
@@ -61,6 +68,13 @@ fn summary(value: &Value) -> String {
     format!("{kind}#{}({actor}, {})", &id[id.len().saturating_sub(3)..], summary(&value["object"]))
 }
 
+/// The id of an actor or a public post.
+fn cacheable(body: &[u8]) -> Option<String> {
+    let document: Value = serde_json::from_slice(body).ok()?;
+    let is_public = document["type"] == "Person" || document["to"][0] == gaggle_federation::PUBLIC;
+    document["id"].as_str().filter(|_| is_public).map(str::to_owned)
+}
+
 impl Network {
     pub(super) fn new(dice: Dice) -> Self {
         Self {
@@ -71,6 +85,8 @@ impl Network {
             drops_deliveries: false,
             gone: Vec::new(),
             fetches: 0,
+            skipped_ms: 0,
+            cache: BTreeMap::new(),
             dice,
             sources: Vec::new(),
             flights: Vec::new(),
@@ -103,7 +119,17 @@ impl Network {
             if let Some(request) = flight.request.take_if(|_| flight.due_ms <= trace.now_ms) {
                 flight.response = Some(hosts[flight.to].request(request));
             }
-            let Some(response) = flight.response.as_mut().and_then(|one| one.try_recv().ok()) else { return true };
+            let Some(mut response) = flight.response.as_mut().and_then(|one| one.try_recv().ok()) else { return true };
+            if let Some(id) = cacheable(response.body()) {
+                let date = trace.now_ms + self.skipped_ms;
+                if let Some((_, body)) = self.cache.get(&id).filter(|(expiry, _)| date < *expiry) {
+                    flight.label += if body == response.body() { "" } else { " (stale)" };
+                    *response.body_mut() = body.clone();
+                    response.headers_mut().remove("content-length");
+                } else if self.faults.contains(&Fault::Cache) {
+                    self.cache.insert(id, (date + CACHE_MS, response.body().clone()));
+                }
+            }
             let status = response.status().as_u16();
             let error = if status >= 400 { String::from_utf8_lossy(response.body()) } else { "".into() };
             trace.note(format!("    {} at {}: {status} {error}", flight.label, hosts[flight.to].name));

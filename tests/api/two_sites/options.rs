@@ -21,6 +21,8 @@ pub(super) enum Fault {
     Refuse,
     /// A fetch gets 404 or 503.
     Fetch,
+    /// An actor or a public post is served as it was first fetched within three minutes, as by Mastodon.
+    Cache,
     /// A host is cut off from the others of its site.
     Partition,
     /// A site blocks the other's domain.
@@ -46,13 +48,13 @@ impl Options {
     /// By default half of the seeds have partitions, half of those on both sites. Half have a domain block, which excuses
     /// the loss of posts. In half, users only change toggles, so that many acts on one thing meet.
     pub(super) fn of(seed: u64) -> Self {
-        use Fault::{Block, Delay, Fetch, Partition, Refuse, Repeat};
+        use Fault::{Block, Cache, Delay, Fetch, Partition, Refuse, Repeat};
         let more = ["", ",partition", ",block", ",partition,block"][usize::try_from(seed % 4).unwrap()];
         let parse = |name: &str| {
-            let mut all = [Delay, Repeat, Refuse, Fetch, Partition, Block].into_iter();
+            let mut all = [Delay, Repeat, Refuse, Fetch, Cache, Partition, Block].into_iter();
             all.find(|fault| format!("{fault:?}").eq_ignore_ascii_case(name)).expect("an unknown kind of fault")
         };
-        let names = variable("FAULTS", format!("delay,repeat,refuse,fetch{more}"));
+        let names = variable("FAULTS", format!("delay,repeat,refuse,fetch,cache{more}"));
         let faults = Vec::from_iter(names.split_terminator(',').map(parse));
         let (is_split, bit) = (faults.contains(&Partition), |bit: u64| seed & bit != 0);
         let hosts = [("HOSTS_A", 2 + usize::from(bit(32) && bit(64))), ("HOSTS_B", 1 + usize::from(bit(4) != bit(2)))]

@@ -112,6 +112,7 @@ impl World {
     /// Advances only the date. That ends the pauses between retries, without the heartbeats of so long a time.
     pub(super) fn skip(&mut self, span: Duration) {
         self.clock.advance(span);
+        self.network.skipped_ms += usize::try_from(span.as_millis()).unwrap();
     }
 
     /// Runs the sites until a task has its result.

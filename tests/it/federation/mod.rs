@@ -1,7 +1,9 @@
 //! Federation between sites on loopback.
 
 mod admin;
+mod audiences;
 mod auto_delete;
+mod caches;
 mod command_line;
 mod consent;
 mod content;
@@ -9,9 +11,11 @@ mod conversations;
 mod drill;
 mod everyday;
 pub(crate) mod followers;
+mod forwarding;
 mod identity;
 mod media;
 mod moves;
+mod neighbours;
 mod outages;
 pub(crate) mod peer;
 mod recovery;

@@ -10,7 +10,7 @@ use super::{FEDERATING, follow, handle, home, site, until, user, user_at};
 use gaggle_testkit::processes::site::{NAME, Site, states};
 
 /// Starts three hosts, and returns the site's address, which is that of C1. A1 delivers.
-async fn three_hosts() -> (Site, String) {
+pub(super) async fn three_hosts() -> (Site, String) {
     let ids = ["A1", "B1", "C1"];
     let mut here = Site::new(&ids.map(|id| (id, Some(Ipv4Addr::LOCALHOST))), FEDERATING);
     let address = here.gateway("C1").to_string();

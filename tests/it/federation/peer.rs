@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::IntoResponse;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::{id_of, resolve, send, until};
 use gaggle_federation::PUBLIC;
@@ -37,6 +38,10 @@ struct State {
     refusal: Option<StatusCode>,
     /// The headers of each delivery, by the id of its activity.
     headers: BTreeMap<String, HeaderMap>,
+    /// The bytes of each delivery, by the same id.
+    bodies: BTreeMap<String, String>,
+    /// If it caches as Mastodon does: what each path has served, and since when.
+    cache: Option<BTreeMap<String, (Instant, Value)>>,
 }
 
 pub(crate) struct Peer {
@@ -86,13 +91,18 @@ async fn respond(
         }
         let activity: Value = serde_json::from_str(&body).unwrap();
         state.headers.insert(text(&activity["id"]), headers);
+        state.bodies.insert(text(&activity["id"]), body);
         state.inbox.push(activity);
         return StatusCode::ACCEPTED.into_response();
     }
     loop {
         let served = state.lock().unwrap().served.get(&uri.to_string()[1..]).cloned();
         match served.unwrap_or(Served::Missing) {
-            Served::Document(json) => {
+            Served::Document(mut json) => {
+                if let Some(cache) = &mut state.lock().unwrap().cache {
+                    cache.retain(|_, (since, _)| since.elapsed().as_secs() < 180);
+                    json = cache.entry(uri.to_string()).or_insert((Instant::now(), json)).1.clone();
+                }
                 return ([("content-type", "application/activity+json")], json.to_string()).into_response();
             }
             Served::Page(html) => return axum::response::Html(html).into_response(),
@@ -138,6 +148,16 @@ impl Peer {
     /// Sets the response at a path or a URL.
     pub(super) fn serve(&self, at: &str, served: Served) {
         self.state.lock().unwrap().served.insert(at.trim_start_matches(&self.url("")).to_owned(), served);
+    }
+
+    /// Empties the cache, and from now on serves each document for three minutes as it was first fetched.
+    pub(super) fn restart_cache(&self) {
+        self.state.lock().unwrap().cache = Some(BTreeMap::new());
+    }
+
+    /// Whether an activity has arrived with the very bytes in which a peer sends it.
+    pub(super) fn has_unchanged(&self, activity: &Value) -> bool {
+        self.state.lock().unwrap().bodies.get(&text(&activity["id"])) == Some(&format!("{activity:#}"))
     }
 
     /// Rejects all deliveries with 503 until `outage` returns.
@@ -206,7 +226,7 @@ impl Peer {
     /// [`Self::deliver`], perhaps with a further signed header.
     pub(super) fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
         let activity = with(json!({"id": self.new_id(name), "actor": self.url(name), "to": PUBLIC}), activity);
-        let (inbox, body) = (format!("http://{}/inbox", self.site.gateways[0]), activity.to_string());
+        let (inbox, body) = (format!("http://{}/inbox", self.site.gateways[0]), format!("{activity:#}"));
         let now = jiff::Timestamp::now().as_second().unsigned_abs();
         let headers = sign_with(
             &KEY,

@@ -12,6 +12,7 @@ use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::capability;
 use gaggle_base::limits;
+use gaggle_client::v2::FollowState;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::strike::{Measure, Strike};
 use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
@@ -217,7 +218,15 @@ impl Reversible for Block {
 impl UserCommand for Block {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         if self.arguments.undo.undo {
-            return self.arguments.set(session, Collection::Block, "blocked").await;
+            let name = session.local_name(&self.arguments.name);
+            self.arguments.set(session, Collection::Block, "blocked").await?;
+            let found = session.client().relationships(vec![name.clone()]).await.unwrap_or_default();
+            if found.iter().any(|other| other.incoming == FollowState::Following) {
+                session
+                    .output()
+                    .aside(&format!("{name} follows you again; to end that, run `gaggle followers remove {name}`"));
+            }
+            return Ok(());
         }
         let id = self.arguments.request.id(session.client());
         let action = Action::Block(session.account_name(&self.arguments.name).await?);

@@ -74,6 +74,7 @@ impl Remote<'_> {
     /// A public post whose URI has this path.
     pub(crate) fn note(self, path: &str, words: &str) -> RemoteDraft {
         let mut draft = RemoteDraft {
+            approver: None,
             post: RemotePost {
                 key: KeyHash::NOBODY,
                 updated: None,

@@ -48,6 +48,11 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster).admission(check_relay),
     declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster),
     declare(Collection::Deferred, Id, large::<DeferredPart>(), Operators, Cluster).flags(&[Erased, ConfiguresHosts]),
+    declare(Collection::Forwarded, Id, large::<ByteVec>(), Operators, Cluster).flags(&[
+        Transient,
+        Erased,
+        ConfiguresHosts,
+    ]),
     declare(Collection::KnownSuspension, Account, typed::<Hlc>(), Operators, Local),
     declare(Collection::Fetched, Post, Toggle, Owner(ANY), Local)
         .verb("fetch", "fetched")

@@ -7,6 +7,7 @@
 //! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
 //! | [`present`] | compares a queued activity with the present state |
 //! | [`reach`] | decides which servers get an activity |
+//! | `forwarding` | decides whose followers get a remote author's reply, edit or delete from this site |
 //! | `moves` | carries users' choices about an account over to its successor |
 //! | [`restoration`] | restores a deleted remote account that its server serves again |
 //! | [`reads`] | what gateways need to send, verify and serve |
@@ -26,6 +27,7 @@ pub(crate) mod arrivals;
 pub(crate) mod collections;
 pub(crate) mod corrections;
 pub(crate) mod expiry;
+mod forwarding;
 mod history;
 pub(crate) mod merges;
 pub(crate) mod missing;

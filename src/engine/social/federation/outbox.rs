@@ -132,7 +132,13 @@ fn has_readers(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Outgoing)
 fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Option<Outgoing> {
     let federated = post.extension.federated.as_ref().filter(|federated| federated.remote.is_none())?;
     let to: Vec<UserId> = match &post.extension.audience {
-        Some(audience) => audience.recipients.clone(),
+        Some(audience) => {
+            // The author of a quoted post has seen a followers-only quote in the request for approval.
+            let quoted = post.extension.quote.iter().filter(|quoted| {
+                audience.visibility == Visibility::Private && consent::takes_quote_requests(cx.rows, quoted)
+            });
+            audience.named().chain(quoted.map(|quoted| quoted.author)).collect()
+        }
         None => {
             let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| other.author);
             let earlier = if let Activity::Update(id) | Activity::Delete(id) = &activity {
@@ -157,7 +163,10 @@ fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
         post.extension.quote.as_ref().filter(|quoted| may_ask && consent::takes_quote_requests(cx.rows, quoted));
     let request =
         quoted.and_then(|quoted| addressed(new(cx, id.author, Activity::QuoteRequest(id.clone()), [quoted.author])));
-    about(cx, id.author, post, Activity::Create(id.clone())).into_iter().chain(request).collect()
+    let create = about(cx, id.author, post, Activity::Create(id.clone()));
+    // Another Gaggle lets the quoted author read a followers-only quote only if that arrives in the request.
+    let all = if post.visibility() == Visibility::Private { [request, create] } else { [create, request] };
+    all.into_iter().flatten().collect()
 }
 
 /// The update of a poll's counts at the end of the current period, unless an earlier vote has caused it.
@@ -171,12 +180,12 @@ fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
         .then_some(outgoing)
 }
 
-/// The deletion of a quote's stamp. The server of a remote quote passes it on.
+/// The deletion of a quote's stamp.
 fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
     let (post, activity) =
         (stored(cx.rows, id).filter(|_| cx.version >= capability::FULL_FEDERATION)?, Activity::RevokeQuote(id.clone()));
     if post.extension.is_remote() {
-        addressed(new(cx, cx.user, activity, [id.author]))
+        broadcast(cx, new(cx, cx.user, activity, [id.author]))
     } else {
         about(cx, cx.user, &post, activity)
     }

@@ -182,6 +182,7 @@ pub(super) fn current(
         | Activity::PollCounts(_)
         | Activity::QuoteRequest(_)
         | Activity::QuoteDecision(_)
+        | Activity::Forward(..)
         | Activity::RevokeQuote(_) => true,
     };
     Vec::from_iter(holds.then(|| activity.clone()))

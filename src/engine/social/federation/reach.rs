@@ -11,6 +11,8 @@
 //!   account that boosted, quoted or replied.
 //! - For a change, suspension or move of an account: its present and former followers, and the accounts that it has
 //!   interacted with, in either direction.
+//! - For the revocation of a quote: those who get an edit of the quote, or of the quoted post.
+//! - For a [forwarded](forwarding) activity: the followers of those who have spread its post.
 //! - For the deletion of an account: all known accounts.
 //!
 //! A public post, its edits and its delete also go to the relays that the site publishes to.
@@ -20,6 +22,7 @@ mod tests;
 
 use std::collections::{BTreeSet, BinaryHeap};
 
+use super::forwarding;
 use super::present::{self, History};
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
@@ -39,8 +42,9 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::Stamps;
 use gaggle_protocol::model::delivery::Recipient;
-use gaggle_protocol::model::federation::{Activity, Outgoing, Page, Toggle};
+use gaggle_protocol::model::federation::{Activity, Forward, Outgoing, Page, Toggle};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
@@ -98,10 +102,20 @@ impl<'a> Reach<'a> {
             (outgoing.actor, Self { view, accounts: outgoing.to.iter().copied().collect(), lists: Vec::new() });
         match &outgoing.activity {
             _ if !outgoing.to_followers => {}
-            Activity::Update(post)
-            | Activity::Delete(post)
-            | Activity::PollCounts(post)
-            | Activity::RevokeQuote(post) => reach.add_holders_of_post(post),
+            Activity::Update(post) | Activity::Delete(post) | Activity::PollCounts(post) => {
+                reach.add_holders_of_post(post)
+            }
+            Activity::RevokeQuote(quote) => {
+                reach.add_holders_of_post(quote);
+                let quoted = posts::find(view.rows, quote).and_then(|(_, row)| PostRow::decode(&row)?.extension.quote);
+                quoted.iter().for_each(|quoted| reach.add_holders_of_post(quoted));
+            }
+            Activity::Forward(forward, _) => {
+                for user in forwarding::spreaders(view, forward) {
+                    let since = if forward.is_delete { created(view.rows, &forward.post) } else { Hlc(u64::MAX) };
+                    reach.add_followers(user, since);
+                }
+            }
             Activity::Undo(_, Toggle::Boost(post)) | Activity::Unpin(post) => {
                 reach.add_followers(actor, created(view.rows, post))
             }
@@ -281,8 +295,11 @@ impl DomainBlock {
 /// bounds what waits for the end of a block by what existed around its start.
 fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Outgoing, block: DomainBlock) -> bool {
     let is_later = |at: Timestamp| block.precedes(at);
-    if let Activity::Update(post) | Activity::Delete(post) | Activity::Unpin(post) | Activity::RevokeQuote(post) =
-        activity
+    if let Activity::Update(post)
+    | Activity::Delete(post)
+    | Activity::Unpin(post)
+    | Activity::RevokeQuote(post)
+    | Activity::Forward(Forward { post, .. }, _) = activity
     {
         posts::request(rows, post).and_then(|row| Some(row.entries.first()?.timestamp())).is_none_or(is_later)
     } else if let Activity::Undo(id, toggle @ Toggle::Boost(_)) = activity {
@@ -296,7 +313,7 @@ fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Out
 /// A blocked or suspended account gets nothing new, but its server must still remove what it has.
 fn may_get(
     view: View<'_>,
-    Outgoing { actor, activity, .. }: &Outgoing,
+    Outgoing { actor, activity, to, .. }: &Outgoing,
     user: UserId,
     is_active: impl Fn() -> bool,
 ) -> bool {
@@ -308,10 +325,16 @@ fn may_get(
         | Activity::QuoteRequest(post)
         | Activity::Toggle(_, Toggle::Boost(post)) => {
             is_active()
-                && viewer.may_know_post(post)
+                && (viewer.may_know_post(post) || (to.contains(&user) && is_for_approver(rows, activity, user)))
                 && !is_for_predecessor(rows, user, post)
                 && !blocks::is_blocking(view.unbounded(), *actor, user)
         }
+        Activity::Forward(Forward { post, is_delete, .. }, _) => {
+            (*is_delete || is_active()) && remote::server_of(rows, user) != remote::server_of(rows, post.author)
+        }
+        Activity::Delete(post) if to.contains(&user) && is_for_followers(rows, post) => true,
+        // This site does not know who follows a remote account.
+        Activity::RevokeQuote(post) if names::is_remote(rows, post.author) && is_for_followers(rows, post) => true,
         Activity::Delete(post) | Activity::RevokeQuote(post) | Activity::Undo(_, Toggle::Boost(post)) => {
             viewer.may_know_post(post) || has_left_since(rows, user, post.author, created(rows, post))
         }
@@ -325,6 +348,19 @@ fn may_get(
         | Activity::Report(_)
         | Activity::QuoteDecision(_) => is_active(),
     }
+}
+
+fn is_for_followers(rows: &dyn Rows, post: &PostId) -> bool {
+    posts::audience(rows, post).is_some_and(|audience| audience.visibility == Visibility::Private)
+}
+
+/// Whether an activity asks an account to approve a followers-only quote, or edits one that it has approved.
+fn is_for_approver(rows: &dyn Rows, activity: &Activity, user: UserId) -> bool {
+    if let Activity::Update(post) = activity {
+        let stamps = remote::value(rows, user, Collection::Stamps, &RecordKey::Post(post.clone())).get::<Stamps>();
+        return stamps.is_some_and(|stamps| stamps.quote.is_some());
+    }
+    matches!(activity, Activity::QuoteRequest(post) if is_for_followers(rows, post))
 }
 
 /// The timestamp of a post, also of a deleted one. No former follower has had a post that this host does not know.

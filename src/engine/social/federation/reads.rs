@@ -1,5 +1,6 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
+use super::forwarding;
 use super::{missing, moves, present, reach, rejections};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
@@ -7,6 +8,7 @@ use crate::social::accounts::profile;
 use crate::social::blocks;
 use crate::social::moderation::causes::{History, SANCTIONS};
 use crate::social::moderation::{self, Hidden};
+use crate::social::reports;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::records::RecordRow;
@@ -56,6 +58,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::Recipients(outgoing, after) => Value::of(&reach::recipients(view, outgoing, *after)),
         FederationQuery::Current(outgoing) => Value::of(&present::current(view.rows, outgoing)),
         FederationQuery::Followers(user, after) => Value::of(&followers(view.unbounded(), &base, *user, *after)),
+        FederationQuery::Forwarder(forward) => Value::of(&forwarding::signer(view.unbounded(), forward)),
+        FederationQuery::ReaderAtServer(user, post) => Value::of(&reports::reader_at_server(view, *user, post)),
         FederationQuery::Stamped(user, uri) => Value::of(&consent::quote_with_stamp(view, *user, uri)),
         FederationQuery::Move(old, new, after) => Value::of(&moves::writes(view, *old, *new, *after)),
         FederationQuery::Retraction { user, author, id } => Value::of(&retraction(view, *user, *author, *id)),
@@ -103,7 +107,11 @@ fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
 
 fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
     let (rows, (at, row)) = (view.rows, view.registration(user)?);
-    let profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
+    let mut profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
+    if let Some(extras) = &mut profile.extras {
+        // The actor publishes the attribution domains, which the API shows only to their owner.
+        **extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get().unwrap_or_default();
+    }
     let migration = match &profile.remote {
         Some(remote) => remote.migration.clone(),
         None => view.value(user, Collection::Migration, &RecordKey::Own).get().unwrap_or_default(),

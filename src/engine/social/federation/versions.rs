@@ -8,17 +8,19 @@ mod tests;
 
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
-use crate::social::tables::{posts, remote};
+use crate::social::dates;
+use crate::social::tables::{posts, records, remote};
 use gaggle_base::id::{KeyHash, RequestId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::activity_id::Purpose;
+use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Arrival, RemoteDraft};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Presentation};
-use gaggle_protocol::model::record::key_of;
-use gaggle_protocol::model::remote::{RemoteContent, RemotePost};
+use gaggle_protocol::model::record::{RecordKey, key_of};
+use gaggle_protocol::model::remote::{RemoteContent, RemotePost, fetch_may_predate};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::tagged;
 
@@ -49,6 +51,15 @@ impl Incoming<'_> {
     /// Whether its date is earlier, by more than the microseconds that [`Self::successor_of`] may have added.
     pub(crate) fn is_older_than(self, stored: &RemotePost) -> bool {
         micros(stored).saturating_sub(micros(&self.draft.post)) > limits::POST_EDITS_MAX as u64
+    }
+
+    /// Whether it may come from a [cache](fetch_may_predate) that is older than the post's record in this collection.
+    pub(crate) fn may_predate(self, collection: Collection, now: Wall) -> bool {
+        let version = || remote::federated(self.rows, self.post)?.remote;
+        let record = || records::last(self.rows, self.post.author, collection, &RecordKey::Post(self.post.clone()));
+        matches!(self.draft.state, Some((_, Arrival::Fetch)))
+            && version().is_some_and(|stored| self.draft.post.updated <= stored.updated)
+            && record().is_some_and(|(at, _)| fetch_may_predate(dates::of(self.rows, at.hlc), now))
     }
 
     /// The request id of its edit. Every host derives the same, so a retry counts at its first arrival.

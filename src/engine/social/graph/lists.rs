@@ -7,6 +7,7 @@ use crate::social::moderation;
 use crate::social::tables::derived::{Count, Derived, Index};
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, KeyType};
+use crate::social::tables::remote;
 use crate::social::tables::scan::Ids;
 use crate::social::viewer::{Follows, Interests, Viewer, mutes};
 use gaggle_base::build;
@@ -62,7 +63,18 @@ impl<'a> List<'a> {
 
     /// Whether the viewer may read the list at all.
     fn is_readable(&self) -> bool {
+        let is_hidden_at_origin = |user: UserId| {
+            user != self.viewer.user
+                && remote::profile(self.viewer.view.rows, user).is_some_and(|one| one.hides_follows() == Some(true))
+        };
         match &self.relation {
+            Relation::Of(user, Collection::Follow)
+            | Relation::To(RecordKey::Account(user), Collection::Follow)
+            | Relation::Familiar(user)
+                if is_hidden_at_origin(*user) =>
+            {
+                false
+            }
             Relation::Of(owner, collection) => {
                 collection.policy().key == KeyType::Account && (*owner == self.viewer.user || collection.is_public())
             }

@@ -21,6 +21,7 @@ use crate::social::uploads;
 use crate::social::viewer::{Viewer, consent, unknown_post};
 use gaggle_base::build;
 use gaggle_base::capability;
+use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
@@ -28,6 +29,7 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::Scope;
@@ -65,11 +67,21 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     post.check(cx.user).map_err(bad_request)?;
     if cx.is_remote() {
         // The post exists on its server in any case, and its text links to what it quotes.
-        post.extension.quote.take_if(|quoted| quotes::check(cx, quoted, visibility).is_err());
+        let dropped = post.extension.quote.take_if(|quoted| quotes::check(cx, quoted, visibility).is_err());
+        if let (Some(_), Some(audience), Some(federated)) = (dropped, &mut post.extension.audience, &request.federated)
+        {
+            // Its author was a reader only as the approver of the quote.
+            audience.recipients.retain(|user| federated.mentions.contains(user));
+        }
     } else {
         check_embeds(cx, request, visibility)?;
     }
     check_leaves_site(cx, &post)?;
+    if let Some(app) = &request.app
+        && convert::encode(&Payload::Post(post.clone())).len() + app.content_bytes() < limits::POST_BYTES_MAX
+    {
+        post.extension.app = Some(app.clone());
+    }
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
 }
@@ -123,10 +135,13 @@ pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
 /// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
 fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
     let (_, row) = posts::find(rows, parent)?;
-    let PostRow { presentation, extension: PostExtension { audience, .. }, .. } = PostRow::decode(&row)?;
+    let PostRow { presentation, extension: PostExtension { audience, federated, .. }, .. } = PostRow::decode(&row)?;
     let visibility = Visibility::of(audience.as_ref(), presentation.as_deref());
     recipients.insert(parent.author);
-    recipients.extend(audience.into_iter().flat_map(|audience| audience.recipients));
+    // Somebody whom an edit of a remote post has dropped can still read it, but gets no replies.
+    let is_addressed =
+        |user: &UserId| federated.as_ref().is_none_or(|one| one.remote.is_none() || one.mentions.contains(user));
+    recipients.extend(audience.iter().flat_map(Audience::named).filter(is_addressed));
     Some(visibility)
 }
 
@@ -174,10 +189,13 @@ fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
     let federated = federated::earlier(cx, request);
+    let first = posts::find(cx.rows, &PostId { author: cx.user, request: cx.id.clone() });
+    let app = first.map_or(request.app.clone(), |(_, row)| PostRow::decode(&row)?.extension.app);
     let candidates = |visibility, audience: Option<Audience>| {
         let extension = |(has_restricted_parent, syntax)| {
             build!(PostExtension {
                 audience: audience.clone(),
+                app: app.clone(),
                 has_restricted_parent,
                 syntax,
                 ..PostExtension::default()

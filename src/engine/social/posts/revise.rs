@@ -76,6 +76,8 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     let (mut change, is_upgraded) = (change.requested(), cx.version >= capability::TEXT_SYNTAX);
     if change.is_delete() {
         (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
+        let guests = before.extension.audience.and_then(|audience| audience.guests);
+        change.notifies = guests.map(|all| all.into_iter().take(limits::POST_TOPICS_MAX).collect());
     } else {
         check_repeats(cx, id, &row, &change)?;
         if !(row.revisions.is_empty() && posts::restates_first(&row, &change)) {
@@ -119,8 +121,8 @@ fn check_edit(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusa
     check_mentions(cx, before, after)
 }
 
-/// The accounts that the edited post notifies and no earlier version did. A restricted post notifies only its recipients, which
-/// never change.
+/// The accounts that the edited post notifies and no earlier version did. The readers of a restricted local post never
+/// change, but other servers let an edit add some.
 fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> Option<Vec<UserId>> {
     let Some(Payload::Post(first)) = &row.payload else { return None };
     let mentioned = |post: &Post| -> BTreeSet<UserId> {
@@ -128,7 +130,16 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
         let by_id = post.extension.federated.iter().filter(|one| one.remote.is_some()).flat_map(|one| &one.mentions);
         posts::named(post).filter_map(account).chain(by_id.copied()).collect()
     };
-    let mut added = if after.extension.audience.is_none() { mentioned(after) } else { BTreeSet::new() };
+    if let Some(audience) = &after.extension.audience {
+        if !cx.is_remote() || cx.version < capability::REMOTE_AUDIENCES {
+            return None;
+        }
+        let is_new = |user: &UserId| !names::is_remote(cx.rows, *user) && audience.named().all(|known| known != *user);
+        let space = limits::POST_TOPICS_MAX.saturating_sub(audience.guests.as_ref().map_or(0, Vec::len));
+        let guests = Vec::from_iter(mentioned(after).into_iter().filter(is_new).take(space));
+        return (!guests.is_empty()).then_some(guests);
+    }
+    let mut added = mentioned(after);
     added.retain(|user| *user != cx.user && after.reply_to.as_ref().is_none_or(|parent| parent.author != *user));
     let edited = row.revisions.iter().map(|known| first.clone().revised(&known.change));
     for version in edited.chain([first.clone()]) {

@@ -23,7 +23,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 /// After so many replies beyond their authors' shares, the index by author is cheaper than scanning on.
@@ -69,7 +69,7 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
             }
         }
         for (turn, reply) in replies(viewer, id.clone(), &above, &mut turns) {
-            if !viewer.may_know(reply.user, Post::audience_in(&reply.subject).as_ref()) {
+            if !viewer.may_know_listed(&reply) {
                 continue;
             }
             // The viewer has opened this author's post, or is in the audience of a restricted reply.

@@ -2,11 +2,17 @@
 
 use crate::social::declaration::prelude::*;
 use crate::social::records::checks::limit_acts;
+use crate::social::tables::scan::Ids;
+use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
+use crate::social::tables::{posts, remote};
 use crate::social::viewer::Viewer;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_protocol::model::posts::evidence::Evidence;
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::admin::Report;
 use gaggle_protocol::model::users::admin::{Event, Triage};
 
@@ -53,7 +59,23 @@ fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         return Err(bad_request("a report can only have posts of the reported account"));
     }
     let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
-    report.posts.iter().try_for_each(|post| viewer.check_readable(post))
+    let check = |post| {
+        viewer.check_readable(post).or_else(|error| reader_at_server(cx.view(), cx.user, post).map(drop).ok_or(error))
+    };
+    report.posts.iter().try_for_each(check)
+}
+
+/// An account on the server of a remote reporter that may read a restricted post. Mastodon signs a report with an actor of
+/// the server, which is in no audience.
+pub(crate) fn reader_at_server(view: View<'_>, reporter: UserId, post: &PostId) -> Option<UserId> {
+    let server = remote::server_of(view.rows, reporter)?;
+    let audience = remote::federated(view.rows, post).and(posts::audience(view.rows, post))?;
+    let followers = (audience.visibility == Visibility::Private)
+        .then(|| Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(post.author)).descending(None));
+    audience.named().chain(followers.into_iter().flatten()).find(|user| {
+        remote::server_of(view.rows, *user).as_ref() == Some(&server)
+            && Viewer::new(view, *user, Scope::All).check_readable(post).is_ok()
+    })
 }
 
 fn list_for_staff(_: UserId, record: &Record) -> Vec<Topic> {

@@ -245,7 +245,7 @@ impl Subscribers {
 
     /// The streams of the accounts that may be in the audience of a restricted post.
     pub(super) fn audience(&self, rows: &dyn Rows, author: UserId, audience: &Audience) -> Vec<Slot> {
-        let mut users: BTreeSet<UserId> = audience.recipients.iter().copied().chain([author]).collect();
+        let mut users: BTreeSet<UserId> = audience.named().chain([author]).collect();
         if audience.visibility == Visibility::Private {
             users.extend(owners_among(rows, Collection::Follow, &RecordKey::Account(author), &self.accounts));
         }

@@ -31,7 +31,7 @@ use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
-use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostId, Revision, Visibility};
+use gaggle_protocol::model::posts::post::{Audience, Change, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::response::{PostView, StreamEvent};
 use gaggle_protocol::unknown_variant;
@@ -401,7 +401,7 @@ impl<'a> Walk<'a> {
         for post in deleted {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
-            for slot in self.knowing(post.author, Post::audience_in(&row.subject).as_ref()) {
+            for slot in self.knowing(post.author, posts::audience_of(&row).as_ref()) {
                 self.emit(slot, StreamEvent::new_deleted(post.clone(), first.hlc, VersionVector::new()));
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {

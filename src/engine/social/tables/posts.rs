@@ -95,13 +95,22 @@ pub(crate) fn request(rows: &dyn Rows, post: &PostId) -> Option<RequestRow<Paylo
 
 /// The audience of a post, also of a deleted one; `None` if it is unrestricted or unknown.
 pub(crate) fn audience(rows: &dyn Rows, post: &PostId) -> Option<Audience> {
-    Post::audience_in(&request(rows, post)?.subject)
+    audience_of(&request(rows, post)?)
+}
+
+/// The audience of the post of a request. Unlike its subject, this includes the guests.
+pub(crate) fn audience_of(row: &RequestRow<Payload>) -> Option<Audience> {
+    let mut audience = Post::audience_in(&row.subject)?;
+    for notified in row.distinct_revisions().filter_map(|known| known.change.notifies.as_ref()) {
+        audience.invite(notified);
+    }
+    Some(audience)
 }
 
 /// The audience of the parent of a reply. A restricted parent that retention has forgotten has an audience of nobody.
 pub(crate) fn parent_audience(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Audience> {
     match request(rows, parent) {
-        Some(request) => Post::audience_in(&request.subject),
+        Some(request) => audience_of(&request),
         None => reply.has_restricted_parent.map(|_| Audience::NOBODY),
     }
 }
@@ -129,7 +138,7 @@ pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     match &post.extension.audience {
         None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
         Some(audience) => {
-            topics.extend(audience.recipients.iter().copied().map(Topic::Inbox));
+            topics.extend(audience.named().map(Topic::Inbox));
             if let Some(conversation) = audience.conversation(author) {
                 topics.extend(audience.recipients.iter().copied().chain([author]).map(Topic::Direct));
                 topics.push(Topic::Conversation(conversation));

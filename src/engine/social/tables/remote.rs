@@ -14,6 +14,7 @@ use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, post_uri};
 use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::{
     Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
@@ -64,7 +65,7 @@ pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote,
         None => post_uri(&site_url(rows).unwrap_or_default(), post),
     };
     let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
-    FederatedView { uri, mentions, remote, pending_quote: None }
+    FederatedView { uri, mentions, remote, pending_quote: None, revoked_quote: None }
 }
 
 /// What a stored post has if other servers know it.
@@ -125,7 +126,17 @@ pub(crate) fn state(rows: &dyn Rows, post: &PostId) -> RemoteState {
     activity_id::parse(&post.request).and_then(stored).unwrap_or_default()
 }
 
-/// Whether a boost is only for its account's followers. A remote boost has a visibility only then.
+/// Whether a boost is only for its account's followers. Only other servers have such boosts.
 pub(crate) fn is_boost_restricted(rows: &dyn Rows, by: UserId, post: &RecordKey) -> bool {
-    value(rows, by, Collection::BoostVisibility, post) != Value::Off && names::is_remote(rows, by)
+    is_private(value(rows, by, Collection::BoostVisibility, post)) && names::is_remote(rows, by)
+}
+
+/// Whether the visibility of a boost is followers-only.
+pub(crate) fn is_private(visibility: Value) -> bool {
+    visibility.into_text().is_some_and(|name| name.as_str() == Visibility::Private.name())
+}
+
+/// The scheme, host and port of a remote account.
+pub(crate) fn server_of(rows: &dyn Rows, user: UserId) -> Option<String> {
+    Some(Vec::from_iter(actor(rows, user)?.uri.split('/').take(3)).join("/"))
 }

@@ -11,6 +11,7 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
+use crate::social::tables::remote;
 use crate::social::tables::view::View;
 use crate::social::tables::{exclusions, names, posts, records};
 use crate::social::waves::hold::HeldWaves;
@@ -20,6 +21,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::poll::Vote;
+use gaggle_protocol::model::posts::post::Post;
 use gaggle_protocol::model::posts::post::{Audience, ConversationId, PostExtension, PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
@@ -110,7 +112,7 @@ impl<'a> Viewer<'a> {
 
     /// Whether the host has the blocks, unfollows and locks that preceded a post, as far as they concern the viewer.
     fn has_exclusions(&self, author: UserId, audience: &Audience) -> bool {
-        let role = if audience.recipients.contains(&self.user) { Role::Recipient } else { Role::Follower };
+        let role = if audience.named().any(|user| user == self.user) { Role::Recipient } else { Role::Follower };
         let check = |&(root, role): &_| exclusions::are_stored(self.view.rows, author, root, self.user, role);
         audience.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry((root, role)).or_insert_with_key(check))
     }
@@ -126,7 +128,7 @@ impl<'a> Viewer<'a> {
     pub(crate) fn may_know(&self, author: UserId, audience: Option<&Audience>) -> bool {
         let Some(audience) = audience else { return true };
         let is_member = || {
-            audience.recipients.contains(&self.user)
+            audience.named().any(|user| user == self.user)
                 || (audience.visibility == Visibility::Private && self.follows(author))
         };
         self.scope == Scope::All
@@ -141,6 +143,14 @@ impl<'a> Viewer<'a> {
     /// [`Self::may_know_post`], but false for a post that this host lacks or has forgotten: it may have been restricted.
     pub(crate) fn may_know_stored_post(&self, post: &PostId) -> bool {
         posts::request(self.view.rows, post).is_some() && self.may_know_post(post)
+    }
+
+    /// [`Self::may_know`] for a listed post. Its subject decides without a lookup, but lacks the guests of a remote one.
+    pub(crate) fn may_know_listed(&self, post: &Item) -> bool {
+        self.may_know(post.user, Post::audience_in(&post.subject).as_ref())
+            || (names::is_remote(self.view.rows, post.user)
+                && post.row(self.view.rows).is_some()
+                && self.may_know_item(post))
     }
 
     /// [`Self::may_know`] for the parent of a reply.
@@ -177,9 +187,9 @@ impl<'a> Viewer<'a> {
         self.may_read(details.user, details.audience.as_ref()) && restricted_by.is_none_or(is_followed)
     }
 
-    /// Whether the viewer may know of an account's boost of a post. A remote boost has a visibility only if it is restricted.
+    /// Whether the viewer may know of an account's boost of a post.
     pub(crate) fn may_know_boost(&self, by: UserId, post: &RecordKey) -> bool {
-        self.view.value(by, Collection::BoostVisibility, post).into_text().is_none()
+        !remote::is_private(self.view.value(by, Collection::BoostVisibility, post))
             || !names::is_remote(self.view.rows, by)
             || self.follows(by)
     }

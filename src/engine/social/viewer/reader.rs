@@ -88,7 +88,7 @@ impl<'a> Reader<'a> {
         }
         if item.kind == Kind::Post
             && let Some(audience) = Post::audience_in(&item.subject)
-            && (!self.viewer.may_know(item.user, Some(&audience))
+            && (!self.viewer.may_know_listed(item)
                 || (matches!(self.filter, Filter::List(_)) && audience.visibility == Visibility::Direct))
         {
             return None;

@@ -25,7 +25,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::poll::PollView;
-use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{Audience, PostId, Visibility};
 use gaggle_protocol::model::posts::preview::first_link;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
 use gaggle_protocol::model::record::RecordKey;
@@ -72,6 +72,7 @@ impl Viewer<'_> {
     fn admit(&self, details: &mut PostDetails) -> bool {
         let may_read = self.may_see(details);
         details.audience.iter_mut().for_each(|audience| audience.exclusions = None);
+        details.app.take_if(|_| details.user != self.user);
         may_read
     }
 
@@ -208,6 +209,7 @@ impl<'a> Renderer<'a> {
             audience: extension.audience,
             attachments: extension.attachments,
             syntax: extension.syntax,
+            app: extension.app,
             poll: extension.poll.map(|poll| Box::new(build!(PollView {
                 ends: poll.end(created.hlc),
                 poll: *poll,
@@ -245,6 +247,10 @@ impl<'a> Renderer<'a> {
             let is_revoked = embeds::is_revoked(view.rows, id.author, post.post_id());
             let state = if is_revoked { QuoteState::Revoked } else { QuoteState::Deleted };
             post.details.quote = Some(Quote::from_parts(state));
+            if is_revoked && let Some(own) = post.details.federated.as_mut().filter(|own| own.remote.is_none()) {
+                let quoted = remote::federated(view.rows, &id).filter(|quoted| quoted.remote.is_some());
+                own.revoked_quote = quoted.map(|quoted| remote::view(view.rows, &id, &quoted).uri);
+            }
             let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
             if post.details.federated.is_some() && consent::is_pending(view.rows, &post, &id) {
                 // Released clients cannot decode a further state.
@@ -303,7 +309,7 @@ impl<'a> Renderer<'a> {
             let item = Item::of_request(parent.author, &parent.request, &request);
             let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
             post.details.reply_to_created = item.and_then(|_| given_id::among(rows, parent, &request.entries));
-            Post::audience_in(&request.subject)
+            posts::audience_of(&request)
         } else {
             let reply = posts::find(rows, &post.post_id());
             reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))

@@ -60,6 +60,7 @@ fn actor() -> RemoteActor {
 
 fn profile() -> Profile {
     let remote = RemoteProfile {
+        delivered: None,
         uri: "u".into(),
         url: Some("l".into()),
         note: "n".into(),
@@ -119,6 +120,7 @@ fn posts() -> Vec<Sample> {
         mentions: vec![(user(), "ann".into())],
         remote: Some(content),
         pending_quote: None,
+        revoked_quote: None,
     };
     vec![
         value(
@@ -175,6 +177,7 @@ fn activities() -> Vec<Activity> {
 
 fn actions() -> Vec<Action> {
     let draft = RemoteDraft {
+        approver: None,
         post: remote_post(),
         text: text(),
         presentation: Presentation::default(),

@@ -38,6 +38,7 @@ fn received() -> Vec<Received> {
     };
     let rules = [Interaction::Like, Interaction::Reply, Interaction::Boost, Interaction::Quote].map(rule).into();
     let draft = RemoteDraft {
+        approver: None,
         post: RemotePost { key: USER, updated: None, body: Body::default(), missing_parent: None, update: None },
         text: "t".parse().unwrap(),
         presentation: Presentation::default(),
@@ -70,8 +71,13 @@ fn responses() -> Vec<Sample> {
         ..RemoteContent::default()
     };
     let links = vec![("l".to_owned(), Wall(4))];
-    let details =
-        Some(RemoteDetails { followers: Some(1), following: Some(2), posts: Some(3), verified_links: links.clone() });
+    let details = Some(RemoteDetails {
+        hides_follows: None,
+        followers: Some(1),
+        following: Some(2),
+        posts: Some(3),
+        verified_links: links.clone(),
+    });
     let remote = Some(Box::new(RemoteProfile { username: some("N"), details, ..RemoteProfile::default() }));
     let profile =
         build!(Profile { remote, moved: Some(Box::default()), verified_links: Some(links), ..Profile::default() });

@@ -84,12 +84,35 @@ pub struct Audience {
     #[n(210)]
     #[doc(hidden)]
     pub exclusions: Option<KeyHash>,
+    /// The accounts that edits of a remote post have added as readers, sorted. They do not join its conversation. No entry
+    /// has this field.
+    #[n(211)]
+    #[doc(hidden)]
+    pub guests: Option<Vec<UserId>>,
 }
 
 impl Audience {
     /// The audience that is assumed when the real one is unknown: only the author.
     #[doc(hidden)]
-    pub const NOBODY: Self = Self { visibility: Visibility::Direct, recipients: Vec::new(), exclusions: None };
+    pub const NOBODY: Self =
+        Self { visibility: Visibility::Direct, recipients: Vec::new(), exclusions: None, guests: None };
+
+    /// The accounts that may read the post without following its author.
+    #[doc(hidden)]
+    pub fn named(&self) -> impl Iterator<Item = UserId> {
+        self.recipients.iter().chain(self.guests.iter().flatten()).copied()
+    }
+
+    /// Adds the accounts that an edit notifies.
+    #[doc(hidden)]
+    pub fn invite(&mut self, notified: &[UserId]) {
+        for user in notified {
+            let guests = self.guests.get_or_insert_default();
+            if let Err(place) = guests.binary_search(user) {
+                guests.insert(place, *user);
+            }
+        }
+    }
 
     /// The conversation of a direct message with this audience: the hash of the set of participants.
     pub fn conversation(&self, author: UserId) -> Option<ConversationId> {

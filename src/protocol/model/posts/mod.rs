@@ -1,5 +1,6 @@
 //! A post, and what it can contain.
 
+pub mod app;
 pub(crate) mod audience;
 pub(crate) mod conversation;
 pub mod evidence;

@@ -4,6 +4,7 @@ use data_encoding::HEXLOWER;
 use minicbor::{Decode, Encode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::app::PostApp;
 pub use super::audience::{Audience, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
@@ -130,6 +131,10 @@ pub struct NewPost {
     #[n(240)]
     #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
+    /// The app that sends it. Since cluster version 16.
+    #[n(60)]
+    #[doc(hidden)]
+    pub app: Option<Box<PostApp>>,
 }
 
 impl NewPost {
@@ -148,6 +153,7 @@ impl NewPost {
             quote_policy: None,
             local_only: None,
             federated: None,
+            app: None,
         }
     }
 
@@ -214,6 +220,10 @@ pub struct PostExtension {
     #[n(240)]
     #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
+    /// The app that wrote it.
+    #[n(60)]
+    #[doc(hidden)]
+    pub app: Option<Box<PostApp>>,
 }
 
 impl PostExtension {
@@ -232,6 +242,9 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.app.is_some() {
+            return limits::VERSION_16;
+        }
         if let Some(federated) = &self.federated {
             return federated.since();
         }
@@ -316,6 +329,9 @@ impl Post {
             }
             return self;
         }
+        if let Some((audience, notified)) = self.extension.audience.as_mut().zip(change.notifies.as_ref()) {
+            audience.invite(notified);
+        }
         // Two hosts may have stored the edits of a remote post in the wrong order.
         let versions = change.federated.as_deref().zip(self.extension.federated.as_deref());
         if versions.is_some_and(|(new, current)| new.is_outdated_by(current)) {
@@ -396,7 +412,8 @@ pub struct Change {
     #[n(20)]
     #[doc(hidden)]
     pub syntax: Option<Syntax>,
-    /// The accounts that the new text mentions, and that no earlier version has notified.
+    /// The accounts that the new text mentions, and that no earlier version has notified. Of a restricted post, they
+    /// are the [guests](Audience::guests), which its delete names again.
     #[n(21)]
     #[doc(hidden)]
     pub notifies: Option<Vec<UserId>>,

@@ -187,7 +187,8 @@ impl Operation {
     /// Whether it records the progress of a delivery in either direction, which only operators can, and which no quota must stop.
     pub(crate) fn records_delivery(&self) -> bool {
         let Self::Record(Record { collection, .. }) = self else { return false };
-        collection.is_outbox() || matches!(collection, Collection::ServerStatus | Collection::Deferred)
+        collection.is_outbox()
+            || matches!(collection, Collection::ServerStatus | Collection::Deferred | Collection::Forwarded)
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.

@@ -9,6 +9,7 @@ use super::trend::{Activity, Trend};
 use crate::model::cluster::calendar::PostDates;
 use crate::model::collection::Collection;
 use crate::model::media::attachment::Attachment;
+use crate::model::posts::app::PostApp;
 use crate::model::posts::poll::PollView;
 use crate::model::posts::post::{Audience, ConversationId, PostId, Presentation, Visibility};
 use crate::model::posts::preview::LinkPreview;
@@ -141,6 +142,10 @@ pub struct PostDetails {
     #[n(240)]
     #[doc(hidden)]
     pub federated: Option<Box<FederatedView>>,
+    /// The app that wrote it, if the viewer is its author.
+    #[n(60)]
+    #[doc(hidden)]
+    pub app: Option<Box<PostApp>>,
 }
 
 /// A quoted post, as a viewer gets it.
@@ -274,6 +279,7 @@ impl PostView {
         let added = self.details.poll.as_ref().map_or(0, |view| 2 * view.poll.content_bytes())
             + self.details.preview.as_deref().map_or(0, LinkPreview::content_bytes)
             + self.details.federated.as_deref().map_or(0, FederatedView::content_bytes)
+            + self.details.app.as_deref().map_or(0, PostApp::content_bytes)
             + self.quoted().map_or(0, Self::embedded_bytes);
         added + self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()
     }

@@ -19,7 +19,7 @@ use crate::replica::rows;
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::moderation;
-use crate::social::tables::{names, records};
+use crate::social::tables::{names, records, remote};
 use crate::social::viewer::consent::quote_with_stamp;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{RequestId, UserId};
@@ -55,15 +55,8 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
             prepare(sender, &mut plan, toggle);
             turn_on(sender, &mut plan, uri, toggle)?;
         }
-        Received::PrivateBoost(uri, post) => {
-            restrict_boost(
-                sender,
-                &mut plan,
-                post,
-                Value::Text(Visibility::Private.name().parse().map_err(|_| bad_request("no such visibility"))?),
-            );
-            turn_on(sender, &mut plan, uri, &Toggle::Boost(post.clone()))?;
-        }
+        Received::PrivateBoost(uri, post) => boost(sender, &mut plan, uri, post, Visibility::Private)?,
+        Received::UnlistedBoost(uri, post) => boost(sender, &mut plan, uri, post, Visibility::Unlisted)?,
         Received::Approve(post, interaction, stamp) => consent::approve(sender, &mut plan, post, *interaction, stamp),
         Received::RejectQuote(quote) => consent::revoke(sender, &mut plan, quote),
         Received::Return(_) => return Err(bad_request("an account can only restore itself")),
@@ -141,10 +134,17 @@ fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
     }
 }
 
+/// Stores a boost that is not public.
+fn boost(sender: Sender<'_>, plan: &mut Plan, uri: &str, post: &PostId, visibility: Visibility) -> Result<(), Refusal> {
+    let name = visibility.name().parse().map_err(|_| bad_request("no such visibility"))?;
+    restrict_boost(sender, plan, post, Value::Text(name));
+    turn_on(sender, plan, uri, &Toggle::Boost(post.clone()))
+}
+
 /// Sets the visibility of a new boost. One that is in effect is never widened, because the activity may be a late retry.
 fn restrict_boost(sender: Sender<'_>, plan: &mut Plan, post: &PostId, value: Value) {
     let key = RecordKey::Post(post.clone());
-    if value != Value::Off || !sender.view.is_on(sender.user, Collection::Boost, &key) {
+    if remote::is_private(value.clone()) || !sender.view.is_on(sender.user, Collection::Boost, &key) {
         update(sender, plan, Collection::BoostVisibility, key, value);
     }
 }

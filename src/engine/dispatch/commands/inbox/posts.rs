@@ -22,7 +22,7 @@ use gaggle_protocol::model::federation::{Arrival, RemoteDraft};
 use gaggle_protocol::model::posts::poll::{Poll, Vote};
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
-use gaggle_protocol::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemotePost, RemoteState};
+use gaggle_protocol::model::remote::{ENDLESS_POLL_SECONDS, Federated, RemotePost, RemoteState, RemoteTally};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
@@ -50,7 +50,9 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
         // A `Create` of a stored post is a retry, with the counts and the policy of its first attempt.
         if *arrival != Arrival::Create || stored.is_none() {
             update(sender, plan, Collection::Remove, RecordKey::Post(id.clone()), Value::Off);
-            if stored.is_none_or(|stored| !incoming.is_older_than(&stored)) {
+            let is_stale = state.rules != remote::state(rows, &id).rules
+                && incoming.may_predate(Collection::RemoteState, sender.now);
+            if !is_stale && stored.is_none_or(|stored| !incoming.is_older_than(&stored)) {
                 store_state(sender, plan, &id, state.clone());
             }
         }
@@ -103,12 +105,19 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
     // An edit may be all that is left of a post that has expired.
     if posts::request(rows, &id).is_none_or(|row| row.entries.is_empty() && !row.is_deleted()) {
         let (poll, fetched) = (poll(draft, draft.backdated.unwrap_or(sender.now)), draft.backdated.map(|_| sender.now));
+        let approver = draft.approver.as_ref().filter(|_| mentions.len() < limits::POST_RECIPIENTS_MAX);
         let post = build!(NewPost {
             created: draft.backdated.map(Hlc::at),
             reply_to: draft.parent.clone(),
             presentation: presentation.clone(),
             visibility: Some(draft.visibility),
-            to: mentions.iter().filter(|_| draft.visibility.is_restricted()).copied().map(name).collect(),
+            to: mentions
+                .iter()
+                .chain(approver)
+                .filter(|_| draft.visibility.is_restricted())
+                .copied()
+                .map(name)
+                .collect(),
             poll: poll.clone(),
             quote: draft.quote.clone(),
             federated: federated(RemotePost { update: None, ..draft.post.clone() }, fetched),
@@ -132,11 +141,25 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
     } else {
         return remove_parts(plan, draft.post.body.parts.iter().copied());
     }
-    if let Some((.., tally)) = &draft.poll
-        && sender.view.value(sender.user, Collection::RemoteTally, &RecordKey::Post(id.clone())) != Value::of(tally)
-    {
-        plan.push_derived(Operation::set_post(Collection::RemoteTally, id, Value::of(tally)), Condition::Always);
+    store_tally(sender, plan, incoming);
+}
+
+/// Stores the results of a poll, unless they are older than the stored ones.
+fn store_tally(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
+    let Incoming { rows, post, draft } = incoming;
+    let Some((.., tally)) = &draft.poll else { return };
+    let stored = sender.view.value(sender.user, Collection::RemoteTally, &RecordKey::Post(post.clone()));
+    if let Some(before) = stored.get::<RemoteTally>() {
+        let votes = |tally: &RemoteTally| tally.counts.iter().copied().map(u64::from).sum::<u64>();
+        let is_retry = matches!(draft.state, Some((_, Arrival::Create)));
+        let is_doubtful = is_retry || incoming.may_predate(Collection::RemoteTally, sender.now);
+        let version = remote::federated(rows, post).and_then(|federated| federated.remote);
+        let is_older = |version| incoming.is_older_than(&version) || (is_doubtful && votes(tally) <= votes(&before));
+        if before == *tally || version.is_some_and(is_older) {
+            return;
+        }
     }
+    plan.push_derived(Operation::set_post(Collection::RemoteTally, post.clone(), Value::of(tally)), Condition::Always);
 }
 
 /// As many of the mentioned accounts as a post may have, sorted. Local ones are preferred, because they would miss the post.

@@ -100,6 +100,7 @@ impl Operation {
                 let visibility = post.visibility.unwrap_or_default();
                 let presentation = post.presentation_for(visibility);
                 let NewPost {
+                    app: _,
                     text,
                     reply_to,
                     to,

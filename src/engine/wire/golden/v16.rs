@@ -1,0 +1,35 @@
+//! Golden bytes of version 16.
+
+use super::tagged::post_id;
+use super::{check, sample, user};
+use gaggle_base::build;
+use gaggle_base::time::Wall;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::{Activity, FederationQuery, Forward, Received};
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::posts::app::PostApp;
+use gaggle_protocol::model::posts::post::{Audience, PostExtension};
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::remote::{RemoteDetails, RemoteProfile};
+
+#[test]
+fn forwarding_and_audiences_have_their_golden_bytes() {
+    let forward = Forward { post: post_id(), is_delete: false, updated: Some(Wall(1)) };
+    let audience = Some(build!(Audience { guests: Some(vec![user()]), ..Audience::NOBODY }));
+    let app = Some(Box::new(PostApp::new("toot", Some("https://a"))));
+    let details = Some(RemoteDetails { hides_follows: Some(true), ..RemoteDetails::default() });
+    let samples = vec![
+        sample("Collection", Collection::Forwarded),
+        sample("Activity.Forward", Value::of(&Activity::Forward(forward.clone(), vec![forward.marker()]))),
+        sample("Query.Forwarder", Value::of(&FederationQuery::Forwarder(forward))),
+        sample("Query.ReaderAtServer", Value::of(&FederationQuery::ReaderAtServer(user(), post_id()))),
+        sample("Received.UnlistedBoost", Value::of(&Received::UnlistedBoost("https://b".into(), post_id()))),
+        sample("Task.Refetch", Value::of(&Task::Refetch(post_id(), Some(Wall(2)), Wall(3)))),
+        sample("PostExtension", Value::of(&build!(PostExtension { audience, app, ..PostExtension::default() }))),
+        sample(
+            "RemoteProfile",
+            Value::of(&RemoteProfile { details, delivered: Some(Wall(4)), ..RemoteProfile::default() }),
+        ),
+    ];
+    check("wire-16-federation.txt", samples);
+}

@@ -1,0 +1,111 @@
+//! A remote author's replies, edits and deletes reach those who have got the post through this site.
+
+use serde_json::{Value, json};
+use tokio::task::block_in_place;
+
+use super::neighbours::{Neighbours, edited};
+use super::outages::three_hosts;
+use super::peer::{Peer, copy, path, uri, with};
+use super::{id_of, send, user_at};
+use gaggle_base::limits;
+
+const NOTHING: [&str; 0] = [];
+
+fn boosted(Neighbours { ann, near, far, .. }: &Neighbours, words: &str) -> Value {
+    let note = near.note("bob", words, json!({}));
+    ann.call("POST", &path(&copy(ann, &note), "/reblog"), "", &json!({}));
+    far.take("Announce");
+    note
+}
+
+/// What makes a note the reply to a new post of Ann.
+fn below_post(Neighbours { ann, far, .. }: &Neighbours) -> Value {
+    let post = ann.post("Tea?");
+    far.take("Create");
+    json!({"inReplyTo": post["uri"]})
+}
+
+fn changes_follow_a_boost(all: &Neighbours) {
+    let note = boosted(all, "first");
+    for (kind, object) in [("Update", edited(&note, 1, &"long ".repeat(8_000))), ("Delete", note["id"].clone())] {
+        let sent = all.signed("bob", kind, &object);
+        all.far.take(kind);
+        assert!(all.far.has_unchanged(&sent));
+    }
+}
+
+fn a_reply_is_forwarded_once(all @ Neighbours { ann, near, far, .. }: &Neighbours) {
+    near.act("bob", "Follow", &uri(ann));
+    let reply = near.note("bob", "yes", below_post(all));
+    let sent = all.signed("bob", "Create", &reply);
+    near.deliver("bob", sent.clone());
+    far.deliver("cy", sent.clone());
+    assert_eq!(all.reached_far(), ["Create"]);
+    assert!(far.has_unchanged(&sent) && !near.has_unchanged(&sent));
+    all.signed("bob", "Delete", &reply["id"]);
+    assert_eq!(all.reached_far(), ["Delete"]);
+}
+
+fn nothing_else_is_forwarded(all @ Neighbours { ann, near, far, .. }: &Neighbours) {
+    let below = below_post(all);
+    let unsigned = near.create("bob", "unsigned", below.clone());
+    all.signed("bob", "Create", &with(unsigned, json!({"content": "another text"})));
+    all.signed("bob", "Create", &near.note("bob", &"x".repeat(limits::FORWARDED_BYTES_MAX), below.clone()));
+    let second_hand = near.note("bob", "second hand", below.clone());
+    far.deliver(
+        "cy",
+        json!({"type": "Create", "actor": near.url("bob"), "object": second_hand, "signature": {"type": "x"}}),
+    );
+    for to in [json!([uri(ann)]), json!([near.url("bob/followers"), uri(ann)])] {
+        let restricted = near.note("bob", "hush", with(below.clone(), json!({"to": to})));
+        all.signed("bob", "Create", &restricted);
+        all.signed("bob", "Delete", &restricted["id"]);
+    }
+    for (name, route) in [("blocked", "accounts/ID/block"), ("held", "admin/accounts/ID/action")] {
+        near.actor(name, json!({}));
+        send(ann, &route.replace("ID", &id_of(ann, &near.handle(name))), json!({"type": "silence"}));
+        all.signed(name, "Create", &near.note(name, "rude", below.clone()));
+    }
+    assert_eq!(all.reached_far(), NOTHING);
+}
+
+fn one_sender_has_a_budget(all @ Neighbours { near, .. }: &Neighbours) {
+    let below = below_post(all);
+    let most = usize::try_from(limits::ACCOUNT_FORWARDS_MAX).unwrap();
+    near.actor("busy", json!({}));
+    for _ in 0..most + 10 {
+        all.signed("busy", "Create", &near.note("busy", "again", below.clone()));
+    }
+    // The budget grows by one each minute.
+    assert!((most..most + 10).contains(&all.reached_far().len()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn signed_public_activities_are_forwarded() {
+    Neighbours::run(&[
+        changes_follow_a_boost,
+        a_reply_is_forwarded_once,
+        nothing_else_is_forwarded,
+        one_sender_has_a_budget,
+    ])
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_forwarded_delete_outlives_the_delivering_host() {
+    let (mut here, address) = three_hosts().await;
+    let near = Peer::start(address.clone()).await;
+    let far = Peer::start(address.clone()).await;
+    block_in_place(|| {
+        let all = Neighbours::introduce(user_at(address.clone(), "ann"), user_at(address, "dot"), near, far);
+        let note = boosted(&all, "regretted");
+        all.far.unavailable_during(|| {
+            all.signed("bob", "Delete", &note["id"]);
+            here.kill("A1");
+        });
+        let delete = all.far.take("Delete");
+        assert_eq!([&delete["object"], &delete["actor"]], [&note["id"], &note["attributedTo"]]);
+        all.far.deliver("cy", delete);
+        assert!(!all.reached_far().into_iter().chain(all.near.received()).any(|kind| kind == "Delete"));
+    });
+}
