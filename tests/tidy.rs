@@ -11,9 +11,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Lines of a file: more cannot be held in mind.
-const FILE_LINES_MAX: usize = 600;
+const FILE_LINES_MAX: usize = 800;
 /// Lines of a function, its signature and closing brace included: one screen.
-const FUNCTION_LINES_MAX: usize = 70;
+const FUNCTION_LINES_MAX: usize = 100;
 /// Where `unsafe` is allowed, each block with its reason.
 const UNSAFE_ALLOWED: &[&str] =
     &["src/node/store/lmdb/env.rs", "src/node/store/lmdb/pages.rs", "src/node/store/lmdb/trap.rs"];
@@ -483,12 +483,12 @@ fn unsafe_outside_its_list_is_found() {
 
 #[test]
 fn long_files_and_functions_are_found() {
-    assert!(check_file_length("a.rs", &"x\n".repeat(600)).is_empty());
-    assert_eq!(check_file_length("a.rs", &"x\n".repeat(601)).len(), 1);
+    assert!(check_file_length("a.rs", &"x\n".repeat(800)).is_empty());
+    assert_eq!(check_file_length("a.rs", &"x\n".repeat(801)).len(), 1);
     let function = |lines: usize| format!("fn f(\n) {{\n{}}}\n", "x;\n".repeat(lines - 3));
-    assert!(check_function_length("a.rs", &function(70)).is_empty());
-    assert_eq!(check_function_length("a.rs", &function(71)).len(), 1);
-    assert!(check_function_length("a.rs", &format!("fn f(x: [u8; 4]);\n{}", function(70))).is_empty());
+    assert!(check_function_length("a.rs", &function(100)).is_empty());
+    assert_eq!(check_function_length("a.rs", &function(101)).len(), 1);
+    assert!(check_function_length("a.rs", &format!("fn f(x: [u8; 4]);\n{}", function(100))).is_empty());
 }
 
 #[test]

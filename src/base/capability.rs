@@ -106,3 +106,5 @@ pub const FORWARDING: u16 = limits::VERSION_16;
 pub const REMOTE_AUDIENCES: u16 = limits::VERSION_16;
 /// A post names the app that wrote it.
 pub const POST_APPS: u16 = limits::VERSION_16;
+/// A page of posts comes with its accounts, and the primary applies an author's preferences to a new post.
+pub const ONE_CALL: u16 = limits::VERSION_16;

@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::act::AppRequest;
+use crate::attached::Attached;
 use crate::driver;
 use crate::error::ClientError;
 use crate::messages::{DriverMessage, Shared};
@@ -43,6 +44,8 @@ pub struct Client {
     is_process: bool,
     /// The HTTP request that its writes belong to.
     pub(super) act: Option<Arc<AppRequest>>,
+    /// Set if pages are to come with their accounts.
+    pub(super) attached: Option<Arc<Attached>>,
 }
 
 /// What the clones of a client share.
@@ -85,7 +88,7 @@ impl Client {
             checkpoints,
             version: AtomicU16::new(0),
         };
-        let client = Self { session: Arc::new(session), key: None, is_process: false, act: None };
+        let client = Self { session: Arc::new(session), key: None, is_process: false, act: None, attached: None };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
     }
@@ -192,7 +195,7 @@ impl Client {
     pub(super) async fn exchange(
         &self,
         body: RequestBody,
-        terms: Option<ActTerms>,
+        mut terms: Option<ActTerms>,
         deadline: Instant,
     ) -> Result<Response, ClientError> {
         let bytes = convert::encode(&body).len();
@@ -207,6 +210,9 @@ impl Client {
         let write = body.write_id().cloned();
         tracing::trace!(for_user = self.key.is_some(), "call");
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
+        if self.attached.is_some() && (terms.is_some() || matches!(body, RequestBody::Query(_))) {
+            terms.get_or_insert_default().with_accounts = Some(true);
+        }
         let ask = Ask { key: self.key, body, terms };
         let command = DriverMessage::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
@@ -216,7 +222,11 @@ impl Client {
             {
                 Err(Refusal::new(ErrorCode::NotOperator, "the primary lacks the public key of this process").into())
             }
-            result => result,
+            Ok(mut response) => {
+                self.attached.iter().for_each(|attached| attached.collect(&mut response));
+                Ok(response)
+            }
+            failed => failed,
         }
     }
 }

@@ -120,6 +120,8 @@
 mod act;
 mod act_attempts;
 mod act_sending;
+#[doc(hidden)]
+pub mod attached;
 mod backend;
 mod barrier;
 mod code;

@@ -114,7 +114,7 @@ impl QueryResponse {
     }
 
     pub fn new_notifications(found: Vec<Notification>, cursor: VersionVector, next: Option<Hlc>) -> Self {
-        Self::Notifications { found, cursor, next, inbox: None }
+        Self::Notifications { found, cursor, next, inbox: None, accounts: None }
     }
 
     pub fn new_names(names: Vec<String>, next: Option<String>) -> Self {
@@ -127,7 +127,7 @@ impl QueryResponse {
 
     #[expect(clippy::fn_params_excessive_bools, reason = "the parameters mirror the fields")]
     pub fn new_posts(posts: Vec<PostView>, more: bool, cursor: VersionVector) -> Self {
-        Self::Posts { posts, more, cursor }
+        Self::Posts { posts, more, cursor, accounts: None }
     }
 
     pub fn new_profiles(profiles: Vec<Profile>, next: Option<String>) -> Self {

@@ -11,7 +11,7 @@
 //! The gateway reads first to edit, delete or boost a post, to mute a thread, to follow, to change a list or a filter,
 //! to place the notification marker and to moderate. It reads afterwards to show a relationship, a boost or a scheduled
 //! post. Each uploaded file costs a quota lookup, and tokens and authors' profiles are looked up when their cache
-//! entries expire.
+//! entries expire, except on the routes that are marked `in_one_call`.
 
 mod admin;
 mod archives;

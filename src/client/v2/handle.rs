@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use crate::act::AppRequest;
+use crate::attached::Attached;
 use crate::error::ClientError;
 use crate::handle;
 use crate::options::ClientOptions;
@@ -81,6 +82,14 @@ impl Client {
     #[must_use]
     pub fn acting(mut self, act: Option<Arc<AppRequest>>) -> Self {
         self.base.act = act;
+        self
+    }
+
+    /// The same client, which asks for the accounts of each page, and collects them there.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn collecting(mut self, attached: Option<Arc<Attached>>) -> Self {
+        self.base.attached = attached;
         self
     }
 

@@ -116,6 +116,8 @@ pub use gaggle_protocol::model::users::bulk as bulk_model;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]
+pub use gaggle_protocol::model::users::preferences::Defaults;
+#[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Preferences;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::wave;

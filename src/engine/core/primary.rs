@@ -56,6 +56,7 @@ pub(crate) use settings::PrimarySettings;
 
 /// A client's write that the store has not finished.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 struct AtStore {
     client: ClientId,
     number: u64,
@@ -65,6 +66,7 @@ struct AtStore {
     /// Its size, if it counts against its account's quota.
     bytes: Option<u64>,
     is_act: bool,
+    with_accounts: bool,
 }
 
 /// Which writes the free disk space allows.

@@ -55,6 +55,9 @@ pub struct QueryRequest {
     pub high_watermark: VersionVector,
     /// No entry with this timestamp or an earlier one can still arrive. Only the queries of an inbox need it.
     pub(crate) stable: Hlc,
+    /// Whether the response also gets the accounts that it names.
+    #[doc(hidden)]
+    pub with_accounts: bool,
     /// The host's time, by which mutes and filters expire. Whoever evaluates the query sets it.
     #[doc(hidden)]
     pub now: Wall,
@@ -63,7 +66,16 @@ pub struct QueryRequest {
 impl QueryRequest {
     /// A query of a caller that can handle all posts.
     pub(crate) fn new(key: KeyHash, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
-        Self { key, query, scope: Scope::All, readers, high_watermark, stable: Hlc::ZERO, now: Wall(0) }
+        Self {
+            key,
+            query,
+            scope: Scope::All,
+            readers,
+            high_watermark,
+            stable: Hlc::ZERO,
+            with_accounts: false,
+            now: Wall(0),
+        }
     }
 
     /// Evaluates the query on one consistent view of the rows.
@@ -116,7 +128,16 @@ impl QueryRequest {
         let mut view = View::new(rows, &self.high_watermark);
         view.now = self.now;
         view.memo = memo;
-        let viewer = &Viewer::new(view, user, self.scope);
+        let mut response = self.route(&Viewer::new(view, user, self.scope))?;
+        if self.with_accounts {
+            accounts::attached::attach(view, user, &mut response);
+        }
+        Ok(response)
+    }
+
+    fn route(&self, viewer: &Viewer<'_>) -> Result<QueryResponse, Refusal> {
+        let &Viewer { view, user, .. } = viewer;
+        let rows = view.rows;
         Ok(match &self.query {
             Query::WhoAmI => who_am_i(view, user)?,
             Query::Names { part, after, .. } => directory::list(view, user, *part, after),

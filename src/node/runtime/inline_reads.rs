@@ -52,8 +52,8 @@ impl InlineReads {
         let mut found = None;
         let read = store.read(&mut |rows| {
             let few = Limited::new(rows, INLINE_ROWS);
-            // A single post has usually just changed.
-            let result = if !request.query.is_one_post() {
+            // A single post has usually just changed, but not its accounts.
+            let result = if !request.query.is_one_post() || request.with_accounts {
                 request.evaluate_shared(&few, cache)
             } else {
                 request.evaluate(&few)

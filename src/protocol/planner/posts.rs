@@ -123,6 +123,9 @@ fn find(facts: &mut dyn Facts, plan: &mut Plan, post: &PostRef) -> Result<Target
 /// The post of a draft, and the visibility of its parent.
 fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(NewPost, Option<Visibility>), Refusal> {
     let mut post = draft.post.clone();
+    if let Some(defaults) = draft.defaults {
+        settings::preferences(facts)?.apply(defaults, &mut post);
+    }
     let parent = draft.parent.as_ref().map(|parent| find(facts, plan, parent)).transpose()?;
     let inherited = parent.as_ref().map(|parent| parent.visibility);
     post.reply_to = parent.map(|parent| parent.id).or(post.reply_to);

@@ -25,7 +25,7 @@ pub(super) fn update_profile(facts: &mut dyn Facts, plan: &mut Plan, update: &Pr
         change(plan, &default_visibility(facts)?, &visibility, Operation::set_default_visibility(visibility));
     }
     let invalid = |error| bad_request(format!("the preferences are invalid: {error}"));
-    let before = Preferences::parse(&text(facts, Collection::Preferences)?);
+    let before = preferences(facts)?;
     let after = update.preferences.iter().try_fold(before.clone(), |now, patch| now.patched(patch)).map_err(invalid)?;
     change(plan, &before, &after, set_text(Collection::Preferences, serde_json::to_string(&after).map_err(invalid)?)?);
     plan.outcome.query = Some(Query::Profile(None));
@@ -83,7 +83,11 @@ pub(super) fn legacy_visibility(facts: &mut dyn Facts) -> Result<Option<Visibili
     if stored_visibility(facts)?.is_some() {
         return Ok(None);
     }
-    Ok(Some(Preferences::parse(&text(facts, Collection::Preferences)?).visibility()))
+    Ok(Some(preferences(facts)?.visibility()))
+}
+
+pub(super) fn preferences(facts: &mut dyn Facts) -> Result<Preferences, Refusal> {
+    Ok(Preferences::parse(&text(facts, Collection::Preferences)?))
 }
 
 fn stored_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {

@@ -22,7 +22,7 @@ use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
 
 pub(crate) fn routes() -> ApiRoutes {
-    ApiRoutes::new().get("/api/v1/timelines/home", Scope("read:statuses"), home)
+    ApiRoutes::new().get("/api/v1/timelines/home", Scope("read:statuses"), home).in_one_call()
 }
 
 #[derive(Deserialize)]

@@ -25,7 +25,9 @@ pub(crate) fn routes() -> ApiRoutes {
     let of_user = |list: Timeline| move |user, uri, page| personal(user, uri, page, list);
     ApiRoutes::new()
         .get("/api/v1/timelines/public", Scope("read:statuses"), public)
+        .in_one_call()
         .get("/api/v1/timelines/tag/{tag}", Scope("read:statuses"), hashtag)
+        .in_one_call()
         .get("/api/v1/bookmarks", Scope("read:bookmarks"), of_user(Timeline::Marked(Collection::Bookmark)))
         .get("/api/v1/favourites", Scope("read:favourites"), of_user(Timeline::Marked(Collection::Like)))
 }

@@ -32,6 +32,7 @@ const SAMPLE: usize = 8;
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .get("/api/v2/notifications", Scope("read:notifications"), list)
+        .in_one_call()
         .get("/api/v2/notifications/unread_count", Scope("read:notifications"), unread_count)
         .get("/api/v2/notifications/{group}", Scope("read:notifications"), read)
         .get("/api/v2/notifications/{group}/accounts", Scope("read:notifications"), accounts)

@@ -25,6 +25,7 @@ const ENTITY_BYTES: usize = 3_500;
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .get("/api/v1/notifications", Scope("read:notifications"), list)
+        .in_one_call()
         .post("/api/v1/notifications/clear", Scope("write:notifications"), clear)
         .get("/api/v1/notifications/unread_count", Scope("read:notifications"), unread_count)
         .get("/api/v1/notifications/{id}", Scope("read:notifications"), read)

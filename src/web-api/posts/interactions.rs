@@ -23,10 +23,13 @@ pub(crate) fn routes() -> ApiRoutes {
     let users = |collection: Collection| move |caller, id, uri, page| marked_by(caller, id, uri, page, collection);
     ApiRoutes::new()
         .post("/api/v1/statuses/{id}/favourite", Scope("write:favourites"), set(Collection::Like, Value::On))
+        .in_one_call()
         .post("/api/v1/statuses/{id}/unfavourite", Scope("write:favourites"), set(Collection::Like, Value::Off))
+        .in_one_call()
         .post("/api/v1/statuses/{id}/reblog", Scope("write:statuses"), boost)
         .post("/api/v1/statuses/{id}/unreblog", Scope("write:statuses"), set(Collection::Boost, Value::Off))
         .post("/api/v1/statuses/{id}/bookmark", Scope("write:bookmarks"), set(Collection::Bookmark, Value::On))
+        .in_one_call()
         .post("/api/v1/statuses/{id}/unbookmark", Scope("write:bookmarks"), set(Collection::Bookmark, Value::Off))
         .post("/api/v1/statuses/{id}/mute", Scope("write:mutes"), |user, id| mute_thread(user, id, Value::On))
         .post("/api/v1/statuses/{id}/unmute", Scope("write:mutes"), |user, id| mute_thread(user, id, Value::Off))

@@ -9,7 +9,6 @@ use crate::common::paging::PageParams;
 use crate::common::posts::{at, find, status_response, timeline_response};
 use crate::common::writes::toggle;
 use gaggle_client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
-use gaggle_web::entities::account::Preferences;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, variant};
 use gaggle_web::response::empty_list;
@@ -31,7 +30,7 @@ pub(crate) struct QuoteParams {
     /// The name that other servers use.
     quote_id: Option<String>,
     #[serde(deserialize_with = "policy_or_narrowest")]
-    quote_approval_policy: Option<QuotePolicy>,
+    pub(super) quote_approval_policy: Option<QuotePolicy>,
 }
 
 /// Reads an optional policy. An unknown one becomes the narrowest, so that it never allows more than was meant.
@@ -43,12 +42,6 @@ impl QuoteParams {
     /// The post to quote.
     pub(crate) fn quoted(&self) -> ApiResult<Option<PostRef>> {
         self.quoted_status_id.as_deref().or(self.quote_id.as_deref()).map(post_ref).transpose()
-    }
-
-    /// The policy to store with a new post. Apps send one with every post, so it is omitted where it restricts nothing.
-    pub(crate) fn policy(&self, preferences: &Preferences) -> Option<QuotePolicy> {
-        let usual = preferences.quote_policy.unwrap_or_default();
-        self.quote_approval_policy.filter(|policy| [*policy, usual] != [QuotePolicy::Public; 2])
     }
 
     /// The new policy of an existing post, if it changes. Nobody else can quote a restricted one, whatever its policy.

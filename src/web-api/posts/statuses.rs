@@ -21,6 +21,7 @@ use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
 use gaggle_client::text::{Syntax, remote_mentions};
 use gaggle_client::text::{compose, shorten_local_mentions};
+use gaggle_client::v2::Defaults;
 use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
     Value, Visibility,
@@ -30,6 +31,7 @@ use gaggle_web::compat;
 use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::federation::site::Site;
 use gaggle_web::media::uploads;
 use gaggle_web::oauth::apps;
 use gaggle_web::params::Params;
@@ -46,7 +48,9 @@ pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .get("/api/v1/statuses", Scope("read:statuses"), read_several)
         .post("/api/v1/statuses", Scope("write:statuses"), create)
+        .in_one_call()
         .get("/api/v1/statuses/{id}", Scope("read:statuses"), read)
+        .in_one_call()
         .put("/api/v1/statuses/{id}", Scope("write:statuses"), edit)
         .delete("/api/v1/statuses/{id}", Scope("write:statuses"), destroy)
         .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
@@ -201,7 +205,7 @@ async fn check_mentions(
     {
         names.extend(status::mentioned(&parent).into_iter().chain([parent.author]));
     }
-    let me = caller.me()?.user;
+    let me = caller.user()?;
     let accounts = caller.accounts(names).await?;
     let others = accounts.values().flatten().filter(|one| one.profile.user != me && !allowed.contains(&one.id()));
     let unexpected = Vec::from_iter(others.map(|account| &account.json));
@@ -213,33 +217,43 @@ async fn check_mentions(
 }
 
 async fn create(
-    User(caller): User,
+    User(mut caller): User,
     headers: HeaderMap,
     Params(((params, media, poll, quote), schedule)): Params<(AllParams, ScheduleParams)>,
 ) -> ApiResult {
-    let (me, later) = (caller.me()?, schedule.time(&caller)?);
-    let (request, preferences, media) = (request_id(&caller.client, &headers), Preferences::of(me), media.choices()?);
+    let later = schedule.time(&caller)?;
+    let request = request_id(&caller.client, &headers);
+    let media = media.choices()?;
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
-    let (text, warning) = params.text(&caller, media.len())?;
-    let text =
-        find_mentioned(&caller, text, params.visibility.unwrap_or(default_visibility(me)), params.stays()).await?;
+    let (mut text, warning) = params.text(&caller, media.len())?;
+    if later.is_some() || !remote_mentions(text.as_str()).is_empty() {
+        caller = caller.with_profile().await?;
+        let visibility = params.visibility.unwrap_or(default_visibility(caller.me()?));
+        text = find_mentioned(&caller, text, visibility, params.stays()).await?;
+    } else if params.stays() != Some(true) {
+        // Until a site that has just turned federation on is ready, its posts would stay here.
+        Site::when_ready(&caller.gateway).await;
+    }
     if let Some(allowed) = &params.allowed_mentions {
         let inherited = parent.as_ref().filter(|_| params.visibility.is_none());
         if let Some(rejection) = Box::pin(check_mentions(&caller, &text, inherited, allowed)).await? {
             return Ok(rejection);
         }
     }
-    let post = build!(NewPost {
+    let mut post = build!(NewPost {
         app: apps::for_post(&caller.gateway, caller.token.as_ref().filter(|_| later.is_none()).and_then(Token::app))
             .await,
         local_only: params.stays().filter(|stays| *stays && caller.gateway.federation.is_some()),
-        presentation: params.presentation(warning, params.visibility, preferences.presentation())?,
+        presentation: params.presentation(warning, params.visibility, Presentation::default())?,
         visibility: params.visibility,
         poll: poll.for_new()?,
-        quote_policy: quote.policy(&preferences),
+        quote_policy: quote.quote_approval_policy,
         ..NewPost::new(text)
     });
-    let draft = Draft { post, parent, quote: quoted, media };
+    // The profile is missing only in a cluster whose primaries apply the preferences.
+    let defaults = Defaults { sensitive: params.sensitive.is_none() };
+    let is_applied = caller.me().map(|me| Preferences::of(me).apply(defaults, &mut post)).is_ok();
+    let draft = Draft { post, parent, quote: quoted, media, defaults: (!is_applied).then_some(defaults) };
     if let Some(at) = later {
         perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
         return scheduled::created_by(&caller, &request).await;
@@ -247,7 +261,7 @@ async fn create(
     let post = match perform_as(&caller, &request, Action::Publish(draft)).await {
         // A host with a full disk rejects the write without checking for an earlier attempt.
         Err(full) if full.is_disk_full() => {
-            let earlier = lookup(&caller.client, &PostRef::Permanent(PostId { author: me.user, request })).await;
+            let earlier = lookup(&caller.client, &PostRef::Permanent(PostId { author: caller.user()?, request })).await;
             earlier.ok().flatten().ok_or(full)
         }
         outcome => returned_post(&caller, outcome?).await,

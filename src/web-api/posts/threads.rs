@@ -20,7 +20,7 @@ use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::Caller;
 
 pub(crate) fn routes() -> ApiRoutes {
-    ApiRoutes::new().get("/api/v1/statuses/{id}/context", Scope("read:statuses"), context)
+    ApiRoutes::new().get("/api/v1/statuses/{id}/context", Scope("read:statuses"), context).in_one_call()
 }
 
 /// A status, and at least the posts above and below it.

@@ -30,6 +30,8 @@ pub const PREFERENCE_FIELDS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct Account {
     pub profile: Profile,
+    /// The profile as a primary sends it, by which an unchanged one is recognised without decoding it.
+    pub(crate) encoded: Box<[u8]>,
     pub json: Box<RawValue>,
     /// The emoji that the entity was made with. The user's statuses take theirs from here too.
     pub site: Arc<SitePictures>,
@@ -38,7 +40,7 @@ pub struct Account {
 impl Account {
     pub fn new(profile: Profile, base: &str, site: Arc<SitePictures>) -> ApiResult<Self> {
         let json = serde_json::value::to_raw_value(&entity(&profile, base, &site)).map_err(ApiError::internal)?;
-        Ok(Self { profile, json, site })
+        Ok(Self { encoded: gaggle_client::v2::tagged::encode(&profile).into(), profile, json, site })
     }
 
     pub fn id(&self) -> String {

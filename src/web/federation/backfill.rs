@@ -89,7 +89,7 @@ pub fn thread<'a>(
 /// Fetches what a thread lacks above a reply whose parent is not shown. Returns whether the thread may have changed.
 pub fn ancestors<'a>(caller: &'a Caller, reply: &'a PostView) -> BoxFuture<'a, bool> {
     Box::pin(async move {
-        let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) else { return false };
+        let Some(site) = Site::of(&caller.gateway).filter(|_| caller.user().is_ok()) else { return false };
         let uri = match &reply.details.reply_to {
             None => reply.details.remote().and_then(|content| content.parent.clone()),
             Some(parent) if matches!(posts::is_missing(&site, parent).await, Ok(true)) => {
@@ -124,7 +124,7 @@ async fn run<F>(caller: &Caller, kind: Work, name: &str, work: impl FnOnce(Site,
 where
     F: Future<Output = ApiResult<()>> + Send + 'static,
 {
-    let Some(site) = Site::of(&caller.gateway).filter(|_| caller.me().is_ok()) else { return false };
+    let Some(site) = Site::of(&caller.gateway).filter(|_| caller.user().is_ok()) else { return false };
     let Ok(slot) = Arc::clone(&site.federation.backfills).try_acquire_owned() else { return false };
     if site.federation.take(kind, name).is_err() {
         return false;

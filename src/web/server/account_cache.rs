@@ -5,14 +5,16 @@
 //! and date of the last post ignore restricted posts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use crate::entities::account::{Account, Accounts};
-use crate::error::ApiResult;
+use crate::error::{ApiError, ApiResult};
 use gaggle_client::v2::{Client, Query, SitePictures};
+use gaggle_client::v2::{Profile, tagged};
 
 /// How long an account stays in the cache.
 const TTL: Duration = Duration::from_secs(5);
@@ -20,10 +22,16 @@ const TTL: Duration = Duration::from_secs(5);
 const ACCOUNTS_MAX: usize = 10_000;
 /// The most accounts in one query.
 const QUERY_MAX: usize = 50;
+/// After so many lookups without a miss, the next one probably has none either.
+const WARM_HITS: u64 = 16;
 
 /// Accounts by lowercase name and by base URL, which is part of their JSON.
 #[derive(Debug, Default)]
-pub(super) struct AccountCache(Mutex<Known>);
+pub(super) struct AccountCache {
+    known: Mutex<Known>,
+    /// The lookups since an account was last missing or had expired.
+    hits: AtomicU64,
+}
 
 type Key = (String, Arc<str>);
 type Known = BTreeMap<Key, (Instant, Arc<Account>)>;
@@ -45,7 +53,7 @@ fn current<'a>(known: &'a Known, key: &Key, site: &Arc<SitePictures>, now: Insta
 impl AccountCache {
     fn lock(&self) -> MutexGuard<'_, Known> {
         // A panic elsewhere cannot leave the map half changed.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Looks up accounts by name. Misses are not cached, because the user may be signing up right now.
@@ -67,7 +75,9 @@ impl AccountCache {
                 }
             }
         }
+        self.hits.fetch_add(1, Ordering::Relaxed);
         for names in unknown.chunks(QUERY_MAX) {
+            self.hits.store(0, Ordering::Relaxed);
             tracing::trace!("account cache miss");
             let profiles = Box::pin(client.profiles(Query::Profiles(names.to_vec()))).await?;
             found.extend(names.iter().map(|name| (name.clone(), None)));
@@ -81,9 +91,45 @@ impl AccountCache {
                 };
                 found.insert(key.0, Some(user));
             }
-            self.remember(base, names, &found);
+            for (name, user) in names.iter().filter_map(|name| Some((name, found.get(name)?.clone()?))) {
+                self.remember((name.clone(), Arc::clone(base)), user);
+            }
         }
         Ok(found)
+    }
+
+    pub(super) fn is_warm(&self) -> bool {
+        self.hits.load(Ordering::Relaxed) >= WARM_HITS
+    }
+
+    /// Takes the lowercase names and encoded profiles that have come with a page. Only those that differ are decoded.
+    pub(super) fn renew(
+        &self,
+        base: &Arc<str>,
+        site: &Arc<SitePictures>,
+        profiles: Vec<(String, Vec<u8>)>,
+    ) -> ApiResult<()> {
+        let now = Instant::now();
+        for (name, encoded) in profiles {
+            let key = (name, Arc::clone(base));
+            let mut known = self.lock();
+            let cached = known.get_mut(&key).filter(|(_, user)| Arc::ptr_eq(&user.site, site));
+            if cached.as_ref().is_none_or(|(at, _)| now - *at >= TTL) {
+                self.hits.store(0, Ordering::Relaxed);
+            }
+            match cached {
+                Some((at, user)) if *user.encoded == encoded => *at = now,
+                // The counts of a busy account change all the time, and each version needs its statuses rendered again.
+                Some((at, _)) if now - *at < TTL / 2 => {}
+                Some(_) | None => {
+                    drop(known);
+                    let profile: Profile = tagged::decode(&encoded).map_err(ApiError::internal)?;
+                    let key = (profile.name.to_lowercase(), key.1);
+                    self.remember(key, Arc::new(Account::new(profile, base, Arc::clone(site))?));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Whether [`Self::find`] would return this very version.
@@ -93,18 +139,15 @@ impl AccountCache {
             && current(&self.lock(), key, site, now).is_some_and(|user| Arc::as_ptr(user) == version.as_ptr())
     }
 
-    fn remember(&self, base: &Arc<str>, names: &[String], found: &Accounts) {
+    fn remember(&self, key: Key, user: Arc<Account>) {
         let mut known = self.lock();
-        if known.len() + names.len() > ACCOUNTS_MAX {
+        if known.len() >= ACCOUNTS_MAX {
             // Clearing it would also invalidate every cached status.
             let mut times: Vec<Instant> = known.values().map(|(at, _)| *at).collect();
             let (_, median, _) = times.select_nth_unstable(known.len() / 2);
             known.retain(|_, (at, _)| at > median);
         }
-        for name in names {
-            let user = found.get(name).cloned().flatten().map(|user| (Instant::now(), user));
-            known.extend(user.map(|user| ((name.clone(), Arc::clone(base)), user)));
-        }
+        known.insert(key, (Instant::now(), user));
     }
 
     /// Drops an account whose profile has changed.

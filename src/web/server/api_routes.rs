@@ -13,6 +13,7 @@ use futures_util::FutureExt as _;
 
 use super::caller::Access;
 pub use super::caller::Access::{Public, Scope};
+use super::one_call;
 use super::routing::{Boxed, Responding};
 use super::state::{Gateway, Routes};
 use crate::params::rules::{Rule, Rules};
@@ -25,6 +26,8 @@ pub struct ApiRoute {
     pub method: Method,
     pub path: &'static str,
     pub access: Access,
+    /// See [`ApiRoutes::in_one_call`].
+    pub is_one_call: bool,
     filter: MethodFilter,
     rules: &'static [Rule],
     body_limit: Option<DefaultBodyLimit>,
@@ -65,7 +68,16 @@ impl ApiRoutes {
         access: Access,
         handler: Boxed,
     ) -> Self {
-        self.0.push(ApiRoute { method, path, access, filter, rules: &[], body_limit: None, handler });
+        self.0.push(ApiRoute {
+            method,
+            path,
+            access,
+            is_one_call: false,
+            filter,
+            rules: &[],
+            body_limit: None,
+            handler,
+        });
         self
     }
 
@@ -73,6 +85,17 @@ impl ApiRoutes {
     pub fn with_rules(mut self, rules: &'static [Rule]) -> Self {
         if let Some(route) = self.0.last_mut() {
             route.rules = rules;
+        }
+        self
+    }
+
+    /// Serves the last route [in one call](one_call). Its handler's caller may lack a profile.
+    pub fn in_one_call(mut self) -> Self {
+        if let Some(route) = self.0.last_mut() {
+            let inner = route.handler.clone();
+            route.is_one_call = true;
+            route.handler =
+                Boxed(Arc::new(move |request, gateway| one_call::serve(inner.clone(), request, gateway).boxed()));
         }
         self
     }

@@ -10,6 +10,7 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
+use super::one_call::OneCall;
 use crate::entities::account::Accounts;
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
@@ -23,7 +24,10 @@ use crate::server::rate_limits::{LoginMark, Principal, address, exact_address};
 use crate::server::state::Gateway;
 use crate::server::status_cache::StatusJson;
 use crate::token::Token;
+use gaggle_base::id::UserId;
 use gaggle_base::topology::Readers;
+use gaggle_client::attached::Attached;
+use gaggle_client::v2::SitePictures;
 use gaggle_client::v2::strike::StrikeView;
 use gaggle_client::v2::{Client, PostView, Profile, reads};
 use gaggle_client::{Place, random_bytes, token_key};
@@ -53,6 +57,8 @@ pub struct Caller {
     /// Whose rate limits the request counts against.
     pub principal: Principal,
     me: Option<Arc<Profile>>,
+    /// The accounts that have come with the responses to its client.
+    attached: Option<Arc<Attached>>,
     _permits: Option<Arc<Permits>>,
 }
 
@@ -112,7 +118,7 @@ impl FromRequestParts<Arc<Gateway>> for User {
 
     async fn from_request_parts(parts: &mut Parts, gateway: &Arc<Gateway>) -> ApiResult<Self> {
         let caller = Caller::from_request_parts(parts, gateway).await?;
-        caller.me()?;
+        caller.user()?;
         Ok(Self(caller))
     }
 }
@@ -160,19 +166,24 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
             }
             (None, _) => None,
         };
+        let one_call = parts.extensions.get::<Arc<OneCall>>();
         let Some(token) = token else {
             let place = gateway.rate_limits.begin(anonymous)?;
             if let Some(message) = no_anonymous {
                 return Err(ApiError::new(StatusCode::UNAUTHORIZED, message));
             }
-            let caller = Self::nobody(gateway, base, addr);
+            let caller = Self::nobody(gateway, base, addr).collecting(one_call);
             return Ok(caller.with_permits(place, &parts.method).await);
         };
         // Until the cluster has identified the user, the lookup counts against the address.
         let lookup = gateway.rate_limits.in_flight(anonymous)?;
         let exchange = parts.extensions.get::<Arc<Exchange>>();
         exchange.iter().for_each(|exchange| exchange.join_queue(gateway, &token));
-        let caller = Self::authenticate(Arc::clone(gateway), base, token, addr).await;
+        let key = token.key();
+        let caller = match one_call.and_then(|call| call.presume(gateway, &token, &key)) {
+            Some(user) => Ok(Self::of_user(Arc::clone(gateway), base, gateway.client().on_behalf_of(key), token, user)),
+            None => Box::pin(Self::authenticate(Arc::clone(gateway), base, token, addr)).await,
+        };
         drop(lookup);
         let mut caller = caller?;
         let place = gateway.rate_limits.begin(caller.principal)?;
@@ -181,19 +192,29 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         }
         caller.check_shown(&parts.headers)?;
         if let Some((exchange, token)) = exchange.zip(caller.token.as_ref()) {
-            caller.client = exchange.client_for(caller.me()?.user, token, caller.client.clone()).await?;
+            caller.client = exchange.client_for(caller.user()?, token, caller.client.clone()).await?;
         }
-        Ok(caller.with_permits(place, &parts.method).await)
+        Ok(caller.collecting(one_call).with_permits(place, &parts.method).await)
     }
 }
 
 impl Caller {
+    fn of_user(gateway: Arc<Gateway>, base: Arc<str>, client: Client, token: Token, user: UserId) -> Self {
+        let principal = if token.is_session() { Principal::Browsers(user) } else { Principal::Apps(user) };
+        Self { gateway, base, client, token: Some(token), principal, me: None, attached: None, _permits: None }
+    }
+
+    fn collecting(self, one_call: Option<&Arc<OneCall>>) -> Self {
+        let attached = one_call.and_then(|call| call.collector(&self.gateway));
+        Self { client: self.client.collecting(attached.clone()), attached, ..self }
+    }
+
     fn nobody(gateway: &Arc<Gateway>, base: Arc<str>, addr: IpAddr) -> Self {
         // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
         // address gives each its own limits on streams and searches.
         let client = gateway.client().on_behalf_of(token_key(&format!("nobody at {addr}")));
         let (gateway, principal) = (Arc::clone(gateway), Principal::Address(addr));
-        Self { gateway, base, client, token: None, principal, me: None, _permits: None }
+        Self { gateway, base, client, token: None, principal, me: None, attached: None, _permits: None }
     }
 
     /// A visitor as an anonymous reader, whatever credentials it has sent. Where those may not read, nothing is found.
@@ -237,8 +258,8 @@ impl Caller {
     pub(crate) async fn of_token(gateway: Arc<Gateway>, base: Arc<str>, token: Token) -> ApiResult<Self> {
         let client = gateway.client().on_behalf_of(token.key());
         let me = gateway.token_owner(&client, &token).await?;
-        let principal = if token.is_session() { Principal::Browsers(me.user) } else { Principal::Apps(me.user) };
-        Ok(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None })
+        let caller = Self::of_user(gateway, base, client, token, me.user);
+        Ok(Self { me: Some(me), ..caller })
     }
 
     /// The owner of a browser's token, if that account is suspended. No cache learns of it.
@@ -255,20 +276,36 @@ impl Caller {
             return Ok(None);
         }
         let (gateway, me) = (Arc::clone(gateway), Arc::new(client.profile(None).await?));
-        let principal = Principal::Browsers(me.user);
-        Ok(Some(Self { gateway, base, client, token: Some(token), principal, me: Some(me), _permits: None }))
+        let caller = Self::of_user(gateway, base, client, token, me.user);
+        Ok(Some(Self { me: Some(me), ..caller }))
     }
 
     /// The tabs of a browser share one cookie, and a tab may still show the previous user.
     fn check_shown(&self, headers: &HeaderMap) -> ApiResult<()> {
         let shown = headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());
-        if shown.is_some_and(|id| self.me.as_ref().is_none_or(|me| ids::of_user(me.user) != id)) {
+        if shown.is_some_and(|id| !self.user().is_ok_and(|user| ids::of_user(user) == id)) {
             return Err(ApiError::new(StatusCode::CONFLICT, "Another user has logged in with this browser"));
         }
         Ok(())
     }
 
-    /// The user's profile, up to a second old. Fails with 401 for an anonymous client.
+    /// The user's id. Fails with 401 for an anonymous client.
+    pub fn user(&self) -> ApiResult<UserId> {
+        let (Principal::Apps(user) | Principal::Browsers(user)) = self.principal else {
+            return Err(ApiError::unauthenticated());
+        };
+        Ok(user)
+    }
+
+    /// Looks the token up, which a route that is served [in one call](super::one_call) may not have done.
+    pub async fn with_profile(mut self) -> ApiResult<Self> {
+        if let Some(token) = self.token.as_ref().filter(|_| self.me.is_none()) {
+            self.me = Some(Box::pin(self.gateway.token_owner(&self.client, token)).await?);
+        }
+        Ok(self)
+    }
+
+    /// The user's profile, up to a second old. Fails with 401 for an anonymous client, and before [`Self::with_profile`].
     pub fn me(&self) -> ApiResult<&Profile> {
         self.me.as_deref().ok_or_else(ApiError::unauthenticated)
     }
@@ -289,9 +326,18 @@ impl Caller {
         if post.visibility().is_restricted() { self.check_scope("read:statuses") } else { Ok(()) }
     }
 
+    /// Moves the accounts that have come with pages into the gateway's cache. Returns the site's pictures, which they show.
+    async fn cache_attached(&self) -> ApiResult<Arc<SitePictures>> {
+        let site = self.gateway.site().await;
+        if let Some(attached) = &self.attached {
+            self.gateway.accounts.renew(&self.base, &site, attached.take_profiles())?;
+        }
+        Ok(site)
+    }
+
     /// Looks up accounts by name.
     pub async fn accounts(&self, names: BTreeSet<String>) -> ApiResult<Accounts> {
-        self.gateway.accounts.find(&self.client, &self.base, &self.gateway.site().await, names).await
+        self.gateway.accounts.find(&self.client, &self.base, &self.cache_attached().await?, names).await
     }
 
     /// The serialized statuses of posts that the cluster has returned to this caller, in order.
@@ -305,7 +351,7 @@ impl Caller {
         posts: &[PostView],
         mut names: BTreeSet<String>,
     ) -> ApiResult<(Vec<Option<StatusJson>>, Accounts)> {
-        let (gateway, site, now) = (&self.gateway, self.gateway.site().await, Instant::now());
+        let (gateway, site, now) = (&self.gateway, self.cache_attached().await?, Instant::now());
         let lookup = |post: &PostView| {
             gateway.statuses.get(post, |account| gateway.accounts.is_current(account, &self.base, &site, now))
         };

@@ -17,6 +17,7 @@ pub mod ip_blocks;
 pub(crate) mod listener;
 mod local_gateways;
 pub(crate) mod middleware;
+mod one_call;
 pub mod passwords;
 mod rate_headers;
 pub(crate) mod rate_limits;

@@ -10,6 +10,7 @@ use axum::Router;
 use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 
+use super::one_call::Owners;
 use crate::entities::account::Accounts;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;
@@ -27,6 +28,7 @@ use crate::server::site_cache::SiteCache;
 use crate::server::status_cache::StatusCache;
 use crate::server::upload_slots::UploadSlots;
 use crate::token::Token;
+use gaggle_base::capability;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::v2::admin_model::SiteInfo;
@@ -40,7 +42,7 @@ use gaggle_protocol::model::posts::app::PostApp;
 
 /// How long the owner of a token is cached. The cache only says who the user is: the cluster checks the token again with
 /// every request made on the user's behalf.
-const TOKEN_TTL: Duration = Duration::from_secs(1);
+pub(super) const TOKEN_TTL: Duration = Duration::from_secs(1);
 /// The most tokens in the cache. At the limit, the cache is cleared.
 const TOKENS_MAX: usize = 10_000;
 
@@ -79,6 +81,7 @@ pub struct Gateway {
     /// Background tasks. They end with the process.
     pub tasks: Tracker,
     tokens: Mutex<BTreeMap<PublicKey, (Instant, Arc<Profile>)>>,
+    pub(super) owners: Owners,
     /// The apps that have posted, by their client ids. A registration never changes.
     pub(crate) post_apps: Mutex<BTreeMap<String, PostApp>>,
     pub passwords: PasswordHasher,
@@ -128,6 +131,7 @@ impl Gateway {
             accounts: AccountCache::default(),
             statuses: StatusCache::default(),
             tokens: Mutex::default(),
+            owners: Owners::default(),
             post_apps: Mutex::default(),
             file_cache: FileCache::default(),
             file_lookups: SharedLookups::default(),
@@ -230,7 +234,11 @@ impl Gateway {
             return Ok(user);
         }
         tracing::trace!("token cache miss");
+        let asked = Instant::now();
         let user = Arc::new(Box::pin(client.profile(None)).await.map_err(|error| self.with_contact(error))?);
+        if Box::pin(self.client.supports(capability::ONE_CALL)).await.unwrap_or(false) {
+            self.owners.accept(key, user.user, asked);
+        }
         let mut tokens = tokens();
         if tokens.len() >= TOKENS_MAX {
             tokens.clear();
@@ -256,6 +264,7 @@ impl Gateway {
 
     /// Also drops the expired tokens, so that the next scan visits only those of the last second.
     fn forget_tokens(&self, is_changed: impl Fn(&Profile) -> bool) {
+        self.owners.doubt_all();
         let (mut tokens, now) = (self.tokens.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
         tokens.retain(|_, (at, owner)| now - *at < TOKEN_TTL && !is_changed(owner));
     }

@@ -16,11 +16,11 @@ use gaggle_web::server::api_routes::{Public, Scope};
 
 /// One route.
 pub(super) struct Row {
-    method: String,
+    pub(super) method: String,
     pub(super) path: String,
     /// The parameters that every request needs.
-    required: String,
-    scope: String,
+    pub(super) required: String,
+    pub(super) scope: String,
     pub(super) parameters: Vec<String>,
 }
 

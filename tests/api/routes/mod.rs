@@ -15,6 +15,7 @@ mod oauth;
 mod paging;
 mod personal;
 mod reading;
+mod rights;
 
 use crate::site::Site;
 use gaggle_testkit::http::forms::{act, register_app, send, with_token};

@@ -18,6 +18,11 @@ const PROFILE: &str = "/api/v1/accounts/update_credentials";
 
 /// The calls that the gateway has sent for users, apart from the lookups of tokens and accounts, which it caches.
 fn calls(site: &Single) -> usize {
+    let log = log_so_far(site);
+    log.matches("for_user=true").count() - log.matches("cache miss").count()
+}
+
+fn log_so_far(site: &Single) -> String {
     const MARK: &str = "token cache miss";
     let read = || std::fs::read_to_string(site.path("up.log")).unwrap();
     // `up` copies the log late, so unknown tokens mark its end. One further mark may be on its way already.
@@ -30,8 +35,7 @@ fn calls(site: &Single) -> usize {
         Some(read()).filter(|log| log.matches(MARK).count() >= marks).ok_or("it lags")
     });
     let log = block_in_place(|| Handle::current().block_on(marked));
-    let (log, _) = log.rsplit_once(MARK).unwrap();
-    log.matches("for_user=true").count() - log.matches("cache miss").count()
+    log.rsplit_once(MARK).unwrap().0.to_owned()
 }
 
 /// Sends a post, a reply with pictures, a vote and a profile update. Returns their author, and the calls that each took.
@@ -176,4 +180,37 @@ async fn saving_unchanged_settings_needs_no_quota() {
     assert!((0..1_000).any(|_| ann.ask("POST", STATUSES, &long).1["error"].to_string().contains("quota")));
     save();
     assert_eq!(ann.ask("PATCH", PROFILE, &json!({"display_name": "Anna"}).to_string()).0, 429);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_returning_user_takes_one_call_for_each_frequent_request() {
+    let mut site = Single::prepare();
+    site.start_with(&["GAGGLE_LOG=warn,gaggle=trace".to_owned()]).await;
+    let requests = [
+        ("GET", "statuses/ID"),
+        ("GET", "statuses/ID/context"),
+        ("GET", "timelines/home"),
+        ("GET", "notifications"),
+        ("POST", "statuses/ID/favourite"),
+        ("POST", "statuses?status=back"),
+    ];
+    // Each request has accounts of its own, so that none fills a cache for the next.
+    let pairs = Vec::from_iter((0..requests.len()).map(|number| {
+        let [reader, author] = ["r", "a"].map(|name| App::register(vec![site.gateway()], &format!("{name}{number}")));
+        reader.call("POST", &format!("/api/v1/accounts/{}/follow", author.id), "", &json!({}));
+        reader.call("PATCH", PROFILE, "", &json!({"source": {"language": "de"}}));
+        let post = text(&author.post(&format!("@{} hi", reader.name))["id"]);
+        author.call("POST", STATUSES, "", &json!({"status": "more", "in_reply_to_id": post}));
+        (reader, post)
+    }));
+    tokio::time::sleep(std::time::Duration::from_millis(5_100)).await;
+    let count = || log_so_far(&site).matches("for_user=true").count();
+    let start = count();
+    let of_marks = count() - start;
+    for ((method, path), (reader, post)) in requests.into_iter().zip(pairs) {
+        let before = count();
+        let response = reader.call(method, &format!("/api/v1/{}", path.replace("ID", &post)), "", &Value::Null);
+        assert_eq!(count() - before - of_marks, 1, "{path}");
+        assert!(response.to_string().contains("\"acct\"") && (!path.ends_with("back") || response["language"] == "de"));
+    }
 }

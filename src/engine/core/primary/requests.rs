@@ -18,6 +18,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Now;
 use gaggle_protocol::model::record::operator_key;
 use gaggle_protocol::model::remote::is_remote_key;
+use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
@@ -36,6 +37,11 @@ fn quota_key(body: &RequestBody, key: PublicKey) -> PublicKey {
 /// Whether a write frees disk space, or `None` if the request is not a write.
 fn frees_space(body: &RequestBody) -> Option<bool> {
     body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space))
+}
+
+/// Whether a response gets its accounts. They have the preferences, so only a gateway may ask, which names a user's key.
+fn wants_accounts(named: Option<PublicKey>, terms: Option<ActTerms>) -> bool {
+    named.is_some() && terms.is_some_and(|terms| terms.with_accounts == Some(true))
 }
 
 impl Primary {
@@ -98,8 +104,8 @@ impl Primary {
         if request.request.body.write_id().is_some() { self.write(request, out) } else { self.read(request, out) }
     }
 
-    fn read(&mut self, ClientRequest { client, key, share, request, .. }: ClientRequest, out: &mut Outputs) {
-        let Request { number, body, .. } = request;
+    fn read(&mut self, ClientRequest { client, key, share, request, terms, .. }: ClientRequest, out: &mut Outputs) {
+        let Request { number, body, key: named, .. } = request;
         let Some(query) = body.query() else { return debug_assert!(false, "answered by the node") };
         let length = match self.reads.add((client, number), share, &query) {
             Ok(length) => length,
@@ -118,6 +124,7 @@ impl Primary {
             });
         } else if let RequestBody::Query(query) = body {
             let mut request = QueryRequest::new(user, query, readers, high_watermark);
+            request.with_accounts = wants_accounts(named, terms);
             if request.query.opens_inbox() {
                 request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
             }
@@ -185,7 +192,16 @@ impl Primary {
         };
         let bytes = is_counted.then_some(size as u64);
         let level = if let Write::Operation(request) = &write { request.op.ack_level(level) } else { level };
-        let request = AtStore { client, number, level, key: charged, share, bytes, is_act: terms.is_some() };
+        let request = AtStore {
+            client,
+            number,
+            level,
+            key: charged,
+            share,
+            bytes,
+            is_act: terms.is_some(),
+            with_accounts: wants_accounts(named, terms),
+        };
         self.at_store.insert(self.writer.persist(write, out), request);
         self.writers.add(share);
     }

@@ -24,14 +24,14 @@ impl Primary {
         before: &VersionVector,
         out: &mut Outputs,
     ) {
-        let AtStore { client, number, level, key, share, bytes, is_act } = request;
+        let AtStore { client, number, level, key, share, bytes, is_act, with_accounts } = request;
         let (accepted, created, result) = match outcome.clone() {
             WriteOutcome::Request(Ok(accepted)) => {
                 let created = u64::from(!before.holds(accepted.entry));
                 (accepted, created, None)
             }
             WriteOutcome::Command(Ok(Performed { accepted, created, outcome })) => {
-                let result = PendingResult { reader: UserId::of(&key), share, outcome };
+                let result = PendingResult { reader: UserId::of(&key), share, with_accounts, outcome };
                 let Some(accepted) = accepted else { return self.render(client, number, None, result, out) };
                 (accepted, created, Some(result))
             }
@@ -77,13 +77,13 @@ impl Primary {
         result: PendingResult,
         out: &mut Outputs,
     ) {
-        let (PendingResult { reader, share, outcome }, shown) = (result, self.progress.high_watermark());
+        let (PendingResult { reader, share, with_accounts, outcome }, shown) = (result, self.progress.high_watermark());
         let is_shown = shown.covers(&self.unshown) && written.iter().all(|written| shown.holds(written.accepted.entry));
         if let Some(query) = outcome.query.clone().filter(|_| is_shown)
             && let Ok(length) = self.reads.add((client, number), share, &query)
         {
             let (readers, high_watermark) = (self.settings.readers, shown.clone());
-            let request = QueryRequest::new(reader, query, readers, high_watermark);
+            let request = QueryRequest { with_accounts, ..QueryRequest::new(reader, query, readers, high_watermark) };
             self.rendering.insert((client, number), (written, outcome));
             return out.push(Output::Evaluate { client, number, request, length });
         }

@@ -29,6 +29,7 @@ pub(crate) struct PendingResult {
     /// The hash of the caller's key.
     pub(crate) reader: UserId,
     pub(crate) share: Share,
+    pub(crate) with_accounts: bool,
     pub(crate) outcome: Box<Outcome>,
 }
 

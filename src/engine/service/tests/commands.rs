@@ -102,7 +102,8 @@ fn a_retry_completes_whatever_part_another_host_holds() {
         first.join(ANN, "bob");
         let parent = Some(PostRef::Timestamp(first.post(BOB, "parent").hlc));
         let media = vec![upload(&mut first, 1), upload(&mut first, 2)];
-        let action = action(Draft { post: NewPost::new("reply".parse().unwrap()), parent, quote: None, media });
+        let action =
+            action(Draft { defaults: None, post: NewPost::new("reply".parse().unwrap()), parent, quote: None, media });
         assert_eq!(perform(&mut first, key(ANN), "once", action.clone()).unwrap().created, steps);
         for lacking in 0..=steps {
             let mut log = crate::service::log::read_log(&first.rows, &[(first.origin, Seq::ZERO)], usize::MAX);

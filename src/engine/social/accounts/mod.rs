@@ -1,5 +1,6 @@
 //! Accounts: registration, profiles and the directory of names.
 
+pub(crate) mod attached;
 pub(crate) mod collections;
 pub(crate) mod directory;
 pub(crate) mod namesakes;

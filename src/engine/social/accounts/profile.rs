@@ -71,10 +71,15 @@ impl Cached for EncodedProfile {
 
 /// [`read`] through the cache: for the account itself with its scope, or else for an anonymous reader.
 pub(crate) fn cached(view: View<'_>, user: UserId, own: Option<Scope>) -> Option<Profile> {
+    tagged::decode(&encoded(view, user, own)?).ok()
+}
+
+/// The bytes of [`cached`].
+pub(super) fn encoded(view: View<'_>, user: UserId, own: Option<Scope>) -> Option<Vec<u8>> {
     let (reader, scope) = own.map_or((UserId::NOBODY, Scope::Unrestricted), |scope| (user, scope));
     let encode =
         |view: View<'_>| EncodedProfile(read(&Viewer::new(view, reader, scope), user).as_ref().map(tagged::encode));
-    tagged::decode(&view.memoized((user, own.map(|scope| scope == Scope::All)), encode).0?).ok()
+    view.memoized((user, own.map(|scope| scope == Scope::All)), encode).0
 }
 
 /// [`read`], even if the account is suspended.

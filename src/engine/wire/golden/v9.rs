@@ -50,7 +50,7 @@ fn commands() -> Vec<Sample> {
     let media = vec![choice(None), choice(Some(Focus(None))), choice(Some(Focus(Some((-50, 25)))))];
     let (at, ops) = (|| PostRef::Timestamp(Hlc(400)), || vec![Operation::follow("ann")]);
     let (new, quote) = (NewPost::new("hé".parse().unwrap()), Some(PostRef::Permanent(post())));
-    let draft = Draft { post: new, parent: Some(at()), quote, media: media.clone() };
+    let draft = Draft { defaults: None, post: new, parent: Some(at()), quote, media: media.clone() };
     let (visibility, preferences) = (Some(Visibility::Private), vec![r#"{"bot":true}"#.into()]);
     vec![
         perform("Write", Action::Operations(ops())),

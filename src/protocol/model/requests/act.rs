@@ -52,6 +52,10 @@ pub struct ActTerms {
     /// How long a keyed id counts. After that, the same id means a new request.
     #[n(6)]
     pub key_lifetime: Option<Duration>,
+    /// Asks for the [accounts](super::accounts::Accounts) of the returned posts. A read has only this field. Since version 16.
+    #[n(7)]
+    #[doc(hidden)]
+    pub with_accounts: Option<bool>,
 }
 
 /// The entries of consecutive acts on one thing.

@@ -31,6 +31,7 @@ use crate::model::posts::quote::QuotePolicy;
 use crate::model::record::Value;
 use crate::model::users::admin::Event;
 use crate::model::users::personal::FilterSettings;
+use crate::model::users::preferences::Defaults;
 use gaggle_base::error::Refusal;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -180,6 +181,9 @@ pub struct Draft {
     pub quote: Option<PostRef>,
     #[n(3)]
     pub media: Vec<MediaChoice>,
+    /// Set if the author's preferences still have to be applied. Since cluster version 16.
+    #[n(4)]
+    pub defaults: Option<Defaults>,
 }
 
 /// An upload to attach, or an attachment to keep.
@@ -250,7 +254,7 @@ impl Command {
     /// Publishes a post, and returns it as its author sees it.
     pub fn publish(mut post: NewPost) -> Self {
         let (parent, quote) = (post.reply_to.take().map(PostRef::Permanent), post.quote.take().map(PostRef::Permanent));
-        Action::Publish(Draft { post, parent, quote, media: Vec::new() }).into()
+        Action::Publish(Draft { post, parent, quote, media: Vec::new(), defaults: None }).into()
     }
 }
 

@@ -1,6 +1,7 @@
 //! What clients send, and what they get back.
 
 pub mod accepted;
+pub mod accounts;
 pub mod act;
 pub mod admin_views;
 pub(crate) mod audit;

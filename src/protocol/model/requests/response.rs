@@ -4,6 +4,7 @@ mod notification_kind;
 
 use minicbor::{Decode, Encode};
 
+use super::accounts::Accounts;
 use super::export::{ExportCursor, ExportItem};
 use super::trend::{Activity, Trend};
 use crate::model::cluster::calendar::PostDates;
@@ -467,6 +468,10 @@ pub enum QueryResponse {
         /// The entries that the response reflects. A stream continues from here.
         #[n(2)]
         cursor: VersionVector,
+        /// Its accounts, if a gateway has asked for them.
+        #[doc(hidden)]
+        #[n(9)]
+        accounts: Option<Box<Accounts>>,
     },
     /// Profiles.
     #[n(3)]
@@ -496,6 +501,10 @@ pub enum QueryResponse {
         #[doc(hidden)]
         #[n(3)]
         inbox: Option<InboxState>,
+        /// Its accounts, if a gateway has asked for them.
+        #[doc(hidden)]
+        #[n(9)]
+        accounts: Option<Box<Accounts>>,
     },
     /// The caller's devices.
     #[n(5)]
@@ -587,4 +596,16 @@ pub enum QueryResponse {
         #[n(1)]
         next: Option<RecordKey>,
     },
+}
+
+impl QueryResponse {
+    /// The place for its accounts, if it is of a kind that has them.
+    #[doc(hidden)]
+    pub fn accounts_mut(&mut self) -> Option<&mut Option<Box<Accounts>>> {
+        if let Self::Posts { accounts, .. } | Self::Notifications { accounts, .. } = self {
+            Some(accounts)
+        } else {
+            None
+        }
+    }
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::account::Profile;
+use crate::model::posts::post::NewPost;
 use crate::model::posts::post::{Presentation, Visibility};
 use crate::model::posts::quote::QuotePolicy;
 use gaggle_base::convert;
@@ -23,6 +24,15 @@ pub struct Preferences {
     pub quote_policy: Option<QuotePolicy>,
     /// The name-value fields shown on the profile.
     pub fields: Vec<(String, String)>,
+}
+
+/// What a new post takes from its author's preferences, beside a language that it lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+#[cbor(map)]
+pub struct Defaults {
+    /// Whether the app has left open if the post is sensitive.
+    #[n(0)]
+    pub sensitive: bool,
 }
 
 impl Default for Preferences {
@@ -71,6 +81,18 @@ impl Preferences {
     /// The visibility in [`Self::privacy`]. An unknown one must not widen an audience.
     pub fn visibility(&self) -> Visibility {
         self.privacy.parse().unwrap_or(Visibility::Private)
+    }
+
+    /// Completes a new post.
+    pub fn apply(&self, defaults: Defaults, post: &mut NewPost) {
+        let usual = self.presentation();
+        let mut options = post.presentation.take().unwrap_or_default();
+        options.sensitive |= defaults.sensitive && usual.sensitive;
+        options.language = options.language.take().or(usual.language);
+        post.presentation = (*options != Presentation::default()).then_some(options);
+        // Apps send a policy with every post, so it is omitted where it restricts nothing.
+        post.quote_policy
+            .take_if(|policy| [*policy, self.quote_policy.unwrap_or_default()] == [QuotePolicy::Public; 2]);
     }
 
     /// The default presentation of the user's posts, apart from their visibility.

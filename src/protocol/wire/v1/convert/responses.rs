@@ -247,7 +247,7 @@ impl From<Answer> for QueryResponse {
         match answer {
             Answer::WhoAmI { name, registered, key } => Self::WhoAmI { name, registered, key },
             Answer::Names { names, next } => Self::Names { names, next },
-            Answer::Posts { posts, more, cursor } => Self::Posts { posts: up(posts), more, cursor },
+            Answer::Posts { posts, more, cursor } => Self::new_posts(up(posts), more, cursor),
             Answer::People { people, next } => Self::Profiles { profiles: up(people), next },
             Answer::Notifications { found, cursor } => Self::new_notifications(up(found), cursor, None),
             Answer::FirstNotifications { found, cursor, upto } => {
@@ -271,13 +271,13 @@ impl QueryResponse {
             Self::Trends(_) | Self::Suggestions(_) | Self::Activity(_) => return None,
             Self::WhoAmI { name, registered, key } => Answer::WhoAmI { name, registered, key },
             Self::Names { names, next } => Answer::Names { names, next },
-            Self::Posts { posts, more, cursor } => {
+            Self::Posts { posts, more, cursor, .. } => {
                 Answer::Posts { posts: down(posts, PostView::into_v1), more, cursor }
             }
             Self::Profiles { profiles, next } => {
                 Answer::People { people: profiles.into_iter().map(Profile::into_v1).collect(), next }
             }
-            Self::Notifications { found, cursor, next, inbox: _ } => {
+            Self::Notifications { found, cursor, next, .. } => {
                 let found = down(found, Notification::into_v1);
                 match next {
                     Some(upto) => Answer::FirstNotifications { found, cursor, upto },
