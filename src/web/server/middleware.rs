@@ -137,14 +137,15 @@ fn normalize_path(mut request: Request) -> Request {
 #[derive(Clone, Copy)]
 pub(crate) struct Compressible;
 
-/// Compresses only JSON and [`Compressible`] pages that exceed one packet. Assets are precompressed. HTML forms hold tokens
-/// next to text from the URL, so their compressed length would leak the token.
+/// Compresses only JSON and [`Compressible`] pages of over 4 kB: for less, clearing a compressor costs more than it saves.
+/// Assets are precompressed. HTML forms hold tokens next to
+/// text from the URL, so their compressed length would leak the token.
 fn is_compressed() -> impl Predicate {
     let is_safe = |_, _, headers: &HeaderMap, extensions: &Extensions| {
         extensions.get::<Compressible>().is_some()
             || headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"))
     };
-    SizeAbove::new(1_000).and(is_safe)
+    SizeAbove::new(4_000).and(is_safe)
 }
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
