@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::dispatch::admission::needs_upgrade;
 use crate::replica::cache::Cache;
-use crate::replica::memo::{Memo, SharedCache};
+use crate::replica::memo::{Cached, Memo, SharedCache};
 use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
 use crate::social::accounts::{self, directory, profile, ranking, suggestions};
@@ -63,6 +63,16 @@ pub struct QueryRequest {
     pub now: Wall,
 }
 
+/// The account of a reader's key, in the cache.
+#[derive(Debug, Clone, PartialEq)]
+struct Authenticated(Result<UserId, Refusal>);
+
+impl Cached for Authenticated {
+    fn heap_bytes(&self) -> usize {
+        self.0.as_ref().map_or_else(|error| error.message.len(), |_| 0)
+    }
+}
+
 impl QueryRequest {
     /// A query of a caller that can handle all posts.
     pub(crate) fn new(key: KeyHash, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
@@ -99,9 +109,14 @@ impl QueryRequest {
     }
 
     /// The account that the query acts for. A suspended one can only read its standing, unless it is locked.
-    fn authenticate(&self, rows: &dyn Rows) -> Result<UserId, Refusal> {
+    fn authenticate(&self, rows: &dyn Rows, memo: Option<&Memo<'_>>) -> Result<UserId, Refusal> {
         if !matches!(self.query, Query::Standing(_)) {
-            return devices::authenticate_reader(rows, self.key, self.readers);
+            let Some(memo) = memo else { return devices::authenticate_reader(rows, self.key, self.readers) };
+            // A write to any row that this has read, such as a revocation, drops it from the cache.
+            let make = |rows: &dyn Rows| {
+                Authenticated(devices::authenticate_reader(&Carded::new(rows), self.key, self.readers))
+            };
+            return memo.get(rows, (self.key, self.readers == Readers::Everybody), make).0;
         }
         let user = devices::authenticate_reader(&Unsuspended(rows), self.key, self.readers)?;
         moderation::check_not_locked(rows, user).map(|()| user)
@@ -124,7 +139,7 @@ impl QueryRequest {
         if matches!(self.query, Query::Version) {
             return Ok(QueryResponse::Value(Value::of(&meta::version(rows))));
         }
-        let user = self.authenticate(rows)?;
+        let user = self.authenticate(rows, memo)?;
         let mut view = View::new(rows, &self.high_watermark);
         view.now = self.now;
         view.memo = memo;
