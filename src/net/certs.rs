@@ -116,6 +116,12 @@ impl Keyring {
         Ok(keyring)
     }
 
+    /// The folder that it reads.
+    #[doc(hidden)]
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
     /// The key of a process.
     pub fn key(&self, id: ProcessId) -> Option<PublicKey> {
         self.keys.get(&id).copied()

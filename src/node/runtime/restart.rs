@@ -38,6 +38,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
+use super::file_times::FileTimes;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::settings::{Loss, live, report};
 use crate::store::LmdbStore;
@@ -175,6 +176,7 @@ impl Restart {
         self.settle(&mut cluster).await;
         let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
         let mut pause = POLL;
+        let mut times = FileTimes::default();
         let mut moved = std::pin::pin!(moved(self.topology.clone(), self.settings.clone()).fuse());
         loop {
             tokio::select! {
@@ -184,7 +186,7 @@ impl Restart {
             }
             pause = POLL;
             let mut is_waiting = false;
-            let change = self.poll_change(&mut last, applied);
+            let change = self.poll_change(&mut last, &mut times, applied);
             let is_changed = !matches!(change, Ok(Change::Nothing));
             let reason = match change {
                 Ok(Change::Unsettled | Change::Live) => continue,
@@ -246,8 +248,17 @@ impl Restart {
 
     /// Checks the file and the cluster's settings for changes. `last` holds them as of the previous read. Layers that
     /// equal `applied` are not parsed again, which would be a twelfth of an idle process's work.
-    fn poll_change(&mut self, last: &mut Option<Layers>, applied: &Applied) -> Result<Change, RestartError> {
-        let Some(layers) = last.as_ref().filter(|layers| layers.is_current()) else {
+    fn poll_change(
+        &mut self,
+        last: &mut Option<Layers>,
+        times: &mut FileTimes,
+        applied: &Applied,
+    ) -> Result<Change, RestartError> {
+        let Some(layers) =
+            last.as_ref().filter(|layers| !times.may_have_changed(layers.paths()) || layers.is_current())
+        else {
+            // If this read fails, the next check must repeat it.
+            *times = FileTimes::default();
             *last = Some(Layers::read(&self.file)?);
             return Ok(Change::Unsettled);
         };

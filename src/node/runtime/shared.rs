@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
+use super::file_times::FileTimes;
 use crate::files::FileServer;
 use gaggle_base::id::{ClientId, FeedId, HostId, ProcessId, PublicKey};
 use gaggle_base::topology::Topology;
@@ -19,8 +20,10 @@ use gaggle_engine::wire::peer::PeerHello;
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
 
-/// The interval at which the public key files are reloaded. A replaced key stops working within this time.
+/// The interval at which the folder of public keys is checked. A key that is removed or replaced stops working within this time.
 const KEYS_PAUSE: Duration = Duration::from_millis(500);
+/// At every so many checks, its files are checked too, because overwriting one does not change the folder.
+const FILE_ROUNDS: u64 = 4;
 
 /// What all network tasks of a process share. Only the keyring and the counter ever change.
 pub(super) struct Shared {
@@ -81,8 +84,14 @@ impl Shared {
 
     /// Reloads the keyring periodically until the process ends.
     pub(super) async fn watch_keys(self: Arc<Self>) {
+        let folder = self.keyring.borrow().folder().to_owned();
+        let mut times = FileTimes::default();
+        let mut round = 0;
         while self.cancel.run_until_cancelled(sleep_until_beat(KEYS_PAUSE)).await.is_some() {
-            self.keyring.send_if_modified(Keyring::refresh);
+            round += 1;
+            if round % FILE_ROUNDS == 0 || times.may_have_changed([&folder]) {
+                self.keyring.send_if_modified(Keyring::refresh);
+            }
         }
     }
 

@@ -95,6 +95,12 @@ impl Layers {
             && self.location().read() == self.copy
     }
 
+    /// The files that [`Self::is_current`] reads.
+    pub fn paths(&self) -> Vec<PathBuf> {
+        let own = [self.path.clone(), self.location().private(), self.location().public()];
+        own.into_iter().chain(self.typed.paths()).collect()
+    }
+
     /// The text of the file.
     pub fn text(&self) -> &str {
         &self.text

@@ -64,6 +64,11 @@ impl TypedValues {
     pub(super) fn are_files_current(&self) -> bool {
         self.files.iter().all(|(key, path)| content(key, path).as_ref() == self.values.get(key.name))
     }
+
+    /// The files that values come from.
+    pub(super) fn paths(&self) -> impl Iterator<Item = PathBuf> {
+        self.files.iter().map(|(_, path)| path.clone())
+    }
 }
 
 fn content(key: &Key, path: &Path) -> Option<String> {

@@ -26,8 +26,10 @@ use gaggle_engine::wire::health::Alarm;
 use gaggle_net::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
 
-/// Rounds between two passes of the scrub, and between two checks of the size and the history.
+/// Rounds between two checks of the journal, the size and the history.
 const SLOW_ROUNDS: u64 = 5;
+/// After a pass, the scrub pauses for that many rounds for each one that it took, up to this number.
+const SCRUB_PAUSE_MAX: u64 = 60;
 /// Rounds between two reports of progress.
 const PROGRESS_ROUNDS: u64 = 10;
 /// The share of its size limit from which a store raises an alarm, and below which the alarm ends.
@@ -132,11 +134,13 @@ impl Checks {
             let mut walk = Walk::On;
             let _ = self.store.read(&mut |rows| walk = scrub.step(rows, limits::SCRUB_STEP_BYTES));
             if walk == Walk::Stop {
-                self.next_pass = self.round + SLOW_ROUNDS;
+                self.next_pass = self.round + ((self.round + 1 - self.next_pass) * SLOW_ROUNDS).min(SCRUB_PAUSE_MAX);
                 self.verify_daily(&mut scrub);
             }
         }
-        self.check_journal();
+        if self.round.is_multiple_of(SLOW_ROUNDS) {
+            self.check_journal();
+        }
         if is_intact {
             self.pack();
             self.erase_journal();
