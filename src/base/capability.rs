@@ -108,3 +108,5 @@ pub const REMOTE_AUDIENCES: u16 = limits::VERSION_16;
 pub const POST_APPS: u16 = limits::VERSION_16;
 /// A page of posts comes with its accounts, and the primary applies an author's preferences to a new post.
 pub const ONE_CALL: u16 = limits::VERSION_16;
+/// A relay may learn from heartbeats what another host has got from a third.
+pub const QUIET_STREAMS: u16 = limits::VERSION_16;

@@ -396,6 +396,9 @@ impl Primary {
         if self.progress.high_watermark().covers(&self.unshown) {
             self.unshown = VersionVector::new();
         }
+        // A deadline that is met would only wake the process.
+        let shown = self.progress.high_watermark();
+        while self.pending.is_empty() && self.copies_due.pop_front_if(|(_, held)| shown.covers(held)).is_some() {}
         if self.has_begun() && !self.is_holding_writes {
             for request in self.waiting.take_ready(self.progress.high_watermark()) {
                 self.perform(request, out);

@@ -134,6 +134,8 @@ pub enum SenderMessage {
     SnapshotPart(Part),
     /// Digests of blocks of the log that both hosts hold.
     Digests(Vec<LogDigest>),
+    /// Whether the receiver may omit the `Held` for entries from other senders. It sends what it has omitted so far.
+    Quiet(bool),
 }
 
 /// A message from the receiving end of a replication stream.
@@ -190,6 +192,7 @@ impl SenderMessage {
         match self {
             Self::Open | Self::Batch { .. } | Self::SnapshotOffer { .. } | Self::SnapshotPart(_) => VERSION_OLDEST,
             Self::Digests(_) => 1,
+            Self::Quiet(_) => gaggle_base::capability::QUIET_STREAMS,
         }
     }
 }

@@ -11,7 +11,8 @@
 //! causal broadcast.
 //!
 //! A relay's own batches are acknowledged right after their commit, because a client may be waiting. Entries from
-//! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them.
+//! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them. On a
+//! quiet stream they are not reported at all.
 //!
 //! # Snapshots
 //!
@@ -61,6 +62,8 @@ struct Stream {
     acknowledged: Option<VersionVector>,
     /// When the next `Held` is due.
     ack_at: Option<Instant>,
+    /// See [`SenderMessage::Quiet`].
+    is_quiet: bool,
     /// The relay's pending snapshot offer: the vector after which its log begins.
     offer: Option<VersionVector>,
 }
@@ -131,6 +134,10 @@ impl ReplicationReceiver {
         };
         match message {
             SenderMessage::Open => {}
+            SenderMessage::Quiet(is_quiet) => {
+                stream.is_quiet = is_quiet;
+                stream.acknowledge(from, &self.held, out);
+            }
             SenderMessage::Batch { batches, .. } => {
                 if !stream.on_batches(batches, writer, out) {
                     self.close(now, from, out);
@@ -155,6 +162,7 @@ impl ReplicationReceiver {
             next_arrival: 0,
             acknowledged: None,
             ack_at: None,
+            is_quiet: false,
             offer: None,
         };
         stream.acknowledge(from, &self.held, out);
@@ -423,7 +431,7 @@ impl Stream {
 
     /// Sends `Held` if it is due, or schedules it if the vector has changed.
     fn acknowledge_if_due(&mut self, now: Instant, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
-        if self.acknowledged.as_ref() == Some(held) {
+        if self.acknowledged.as_ref() == Some(held) || (self.is_quiet && self.ack_at.is_none()) {
             self.ack_at = None;
         } else if now >= *self.ack_at.get_or_insert(now + limits::HELD_DELAY) {
             self.acknowledge(relay, held, out);

@@ -2,15 +2,21 @@
 
 use super::tagged::post_id;
 use super::{check, sample, user};
+use crate::wire::peer::SenderMessage;
 use gaggle_base::build;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, FederationQuery, Forward, Received};
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::posts::app::PostApp;
-use gaggle_protocol::model::posts::post::{Audience, PostExtension};
+use gaggle_protocol::model::posts::post::{Audience, NewPost, PostExtension};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::remote::{RemoteDetails, RemoteProfile};
+use gaggle_protocol::model::requests::accounts::Accounts;
+use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::command::Draft;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::preferences::Defaults;
 
 #[test]
 fn forwarding_and_audiences_have_their_golden_bytes() {
@@ -32,4 +38,21 @@ fn forwarding_and_audiences_have_their_golden_bytes() {
         ),
     ];
     check("wire-16-federation.txt", samples);
+}
+
+#[test]
+fn attached_accounts_and_quiet_streams_have_their_golden_bytes() {
+    let mut page = QueryResponse::new_posts(Vec::new(), false, super::vector());
+    *page.accounts_mut().unwrap() =
+        Some(Box::new(Accounts { reader: user(), profiles: vec![("ann".into(), vec![1].into())] }));
+    let post = NewPost::new("hi".parse().unwrap());
+    let draft =
+        Draft { post, parent: None, quote: None, media: Vec::new(), defaults: Some(Defaults { sensitive: true }) };
+    let samples = vec![
+        sample("ActTerms", Value::of(&build!(ActTerms { with_accounts: Some(true), ..ActTerms::default() }))),
+        sample("QueryResponse", Value::of(&page)),
+        sample("Draft", Value::of(&draft)),
+        sample("SenderMessage.Quiet", SenderMessage::Quiet(true)),
+    ];
+    check("wire-16-calls.txt", samples);
 }
