@@ -94,7 +94,9 @@ impl Node {
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
             self.check_length(since)?;
         }
-        if (is_import || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
+        // Attached profiles have their preferences, which only gateways may read.
+        let wants_accounts = terms.is_some_and(|terms| terms.with_accounts.is_some());
+        if (is_import || wants_accounts || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
             let message =
                 "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));

@@ -39,9 +39,8 @@ fn frees_space(body: &RequestBody) -> Option<bool> {
     body.operation().map(|op| op.frees_space()).or(body.action().map(Action::frees_space))
 }
 
-/// Whether a response gets its accounts. They have the preferences, so only a gateway may ask, which names a user's key.
-fn wants_accounts(named: Option<PublicKey>, terms: Option<ActTerms>) -> bool {
-    named.is_some() && terms.is_some_and(|terms| terms.with_accounts == Some(true))
+fn wants_accounts(terms: Option<ActTerms>) -> bool {
+    terms.is_some_and(|terms| terms.with_accounts == Some(true))
 }
 
 impl Primary {
@@ -105,7 +104,7 @@ impl Primary {
     }
 
     fn read(&mut self, ClientRequest { client, key, share, request, terms, .. }: ClientRequest, out: &mut Outputs) {
-        let Request { number, body, key: named, .. } = request;
+        let Request { number, body, .. } = request;
         let Some(query) = body.query() else { return debug_assert!(false, "answered by the node") };
         let length = match self.reads.add((client, number), share, &query) {
             Ok(length) => length,
@@ -124,7 +123,7 @@ impl Primary {
             });
         } else if let RequestBody::Query(query) = body {
             let mut request = QueryRequest::new(user, query, readers, high_watermark);
-            request.with_accounts = wants_accounts(named, terms);
+            request.with_accounts = wants_accounts(terms);
             if request.query.opens_inbox() {
                 request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
             }
@@ -200,7 +199,7 @@ impl Primary {
             share,
             bytes,
             is_act: terms.is_some(),
-            with_accounts: wants_accounts(named, terms),
+            with_accounts: wants_accounts(terms),
         };
         self.at_store.insert(self.writer.persist(write, out), request);
         self.writers.add(share);

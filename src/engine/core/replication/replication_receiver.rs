@@ -12,7 +12,7 @@
 //!
 //! A relay's own batches are acknowledged right after their commit, because a client may be waiting. Entries from
 //! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them. On a
-//! quiet stream they are not reported at all.
+//! quiet stream only this host's own entries are.
 //!
 //! # Snapshots
 //!
@@ -272,6 +272,12 @@ impl ReplicationReceiver {
         writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {
+        // Other hosts show this host's entries only while they know that it holds them, so no stream is quiet about those.
+        if store_state.origin.is_some_and(|own| store_state.vector.get(own) > self.held.get(own)) {
+            for stream in self.streams.values_mut() {
+                stream.ack_at.get_or_insert(now + limits::HELD_DELAY);
+            }
+        }
         self.held.clone_from(&store_state.vector);
         self.cursor.clone_from(&store_state.snapshot);
         let parts_before = self.persisting_parts.len();
