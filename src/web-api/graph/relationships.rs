@@ -147,7 +147,9 @@ async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params
 async fn block(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let name = user_ref(&id)?;
     caller.client.perform(Action::Block(name.clone())).await?;
-    remove_blocked_follower(&caller, &name).await?;
+    if let Some(removal) = removal_if_blocked(&caller, &name).await? {
+        if_upgraded(caller.client.write_all(vec![removal]).await)?;
+    }
     caller.gateway.forget(&caller.me()?.name);
     relationship_response(&caller, &name).await
 }
@@ -155,20 +157,24 @@ async fn block(User(caller): User, Path(id): Path<String>) -> ApiResult {
 /// Lifts a block. One that the CLI or an earlier release has made only suspends a follow, which must not return.
 async fn unblock(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let name = user_ref(&id)?;
-    if relationship_with(&caller, &name).await?.blocked {
-        remove_blocked_follower(&caller, &name).await?;
+    let lift = Operation::set_account(Collection::Block, name.clone(), Value::Off);
+    // They are one command, because only the first write of a request is checked for being late.
+    if let Some(removal) = removal_if_blocked(&caller, &name).await?
+        && if_upgraded(caller.client.write_all(vec![lift.clone(), removal]).await)?.is_some()
+    {
+        caller.gateway.forget(&caller.me()?.name);
+        return relationship_response(&caller, &name).await;
     }
-    let lift = |name| Action::Operations(vec![Operation::set_account(Collection::Block, name, Value::Off)]);
-    change(User(caller), Path(id), lift).await
+    change(User(caller), Path(id), |_| Action::Operations(vec![lift])).await
 }
 
-/// Ends a local account's follow or request. A block itself ends those of a remote account.
-async fn remove_blocked_follower(caller: &Caller, name: &str) -> ApiResult<()> {
-    let found = caller.client.profiles(Query::Profiles(vec![name.to_owned()])).await?;
-    if found.iter().all(|profile| profile.remote.is_none()) {
-        if_upgraded(caller.client.write_all(vec![Operation::RemoveFollower(name.to_owned())]).await)?;
+/// What ends the follow or request of a blocked local account. A block itself ends those of a remote account.
+async fn removal_if_blocked(caller: &Caller, name: &str) -> ApiResult<Option<Operation>> {
+    if !relationship_with(caller, name).await?.blocked {
+        return Ok(None);
     }
-    Ok(())
+    let found = caller.client.profiles(Query::Profiles(vec![name.to_owned()])).await?;
+    Ok(found.iter().all(|profile| profile.remote.is_none()).then(|| Operation::RemoveFollower(name.to_owned())))
 }
 
 /// Sends a command about an account, and responds with the new relationship.
