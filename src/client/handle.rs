@@ -208,7 +208,7 @@ impl Client {
         let permit = permit.map_err(busy)?.map_err(|_| ClientError::Closed)?;
         let (reply, answer) = oneshot::channel();
         let write = body.write_id().cloned();
-        tracing::trace!(for_user = self.key.is_some(), "call");
+        tracing::trace!(key = ?self.key, "call");
         let unknown = |id| ClientError::OutcomeUnknown { id, why: "the client was closed".to_owned() };
         if self.attached.is_some() && (terms.is_some() || matches!(body, RequestBody::Query(_))) {
             terms.get_or_insert_default().with_accounts = Some(true);

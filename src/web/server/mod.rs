@@ -18,6 +18,7 @@ pub(crate) mod listener;
 mod local_gateways;
 pub(crate) mod middleware;
 mod one_call;
+mod owners;
 pub mod passwords;
 mod rate_headers;
 pub(crate) mod rate_limits;

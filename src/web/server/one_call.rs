@@ -11,8 +11,7 @@
 //!
 //! [`Caller::with_profile`]: super::caller::Caller::with_profile
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -26,39 +25,6 @@ use crate::token::Token;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_client::attached::Attached;
 
-/// The most tokens whose owners a gateway remembers, in about 8 MB.
-const OWNERS_MAX: usize = 100_000;
-
-/// Whose each token was when it was last accepted.
-#[derive(Default)]
-pub(super) struct Owners(Mutex<Known>);
-
-#[derive(Default)]
-struct Known {
-    accepted: BTreeMap<PublicKey, (UserId, Instant)>,
-    /// When this gateway has last changed an account or revoked a token. It believes no earlier confirmation.
-    doubted: Option<Instant>,
-}
-
-impl Owners {
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Notes that the cluster has accepted a key at some time after this one.
-    pub(super) fn accept(&self, key: PublicKey, user: UserId, at: Instant) {
-        let accepted = &mut self.lock().accepted;
-        if accepted.len() >= OWNERS_MAX {
-            accepted.clear();
-        }
-        accepted.insert(key, (user, at));
-    }
-
-    pub(super) fn doubt_all(&self) {
-        self.lock().doubted = Some(Instant::now());
-    }
-}
-
 /// What the extractor of the caller and [`serve`] share about a request.
 #[derive(Default)]
 pub(super) struct OneCall {
@@ -70,9 +36,8 @@ pub(super) struct OneCall {
 impl OneCall {
     /// The last known owner of a token.
     pub(super) fn presume(&self, gateway: &Gateway, token: &Token, key: &PublicKey) -> Option<UserId> {
-        let known = gateway.owners.lock();
-        let &(user, at) = known.accepted.get(key)?;
-        if at.elapsed() >= TOKEN_TTL || Some(at) <= known.doubted {
+        let (user, confirmed) = gateway.owners.get(key)?;
+        if confirmed.is_none_or(|at| at.elapsed() >= TOKEN_TTL) {
             self.presumed.get_or_init(|| (token.clone(), user));
         }
         Some(user)
@@ -113,6 +78,6 @@ pub(super) async fn serve(handler: Boxed, request: Request, gateway: Arc<Gateway
     if is_valid {
         return response;
     }
-    gateway.owners.lock().accepted.remove(&key);
+    gateway.owners.forget(&key);
     handler.0(Request::from_parts(parts, Body::from(body)), gateway).await
 }

@@ -10,7 +10,7 @@ use axum::Router;
 use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 
-use super::one_call::Owners;
+use super::owners::Owners;
 use crate::entities::account::Accounts;
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::Outbound;

@@ -44,7 +44,7 @@ impl Neighbours {
 
     /// The types of all that Cy's server has got or is about to get. A pin marks the end of its queue.
     pub(super) fn reached_far(&self) -> Vec<String> {
-        let last = self.ann.post("last");
+        let last = self.ann.call("POST", "/api/v1/statuses", "", &json!({"status": "last"}));
         self.ann.call("POST", &super::peer::path(&last, "/pin"), "", &json!({}));
         super::until(true, || self.far.received().contains(&"Add".to_owned()));
         let received = self.far.received();

@@ -189,16 +189,17 @@ async fn no_failed_fetch_is_final() {
 
 fn an_account_is_hidden_while_its_server_suspends_it(peer: &Peer, ann: &App) {
     let (bob, status) = (peer.followed_by("bob", ann), copy(ann, &peer.create("bob", "spam", json!({}))));
-    for sign in ["update", "post", "search"] {
+    for sign in ["update", "post"] {
         peer.act("bob", "Update", &peer.actor("bob", json!({"suspended": true})));
         peer.create("bob", "more spam", json!({}));
         assert!(!is_shown(ann, &status), "{sign}");
         let actor = peer.actor("bob", json!({}));
+        ann.ask("GET", &format!("/api/v2/search?resolve=true&q={}", peer.handle("bob")), "");
+        assert!(!is_shown(ann, &status), "a search may get a document from before the suspension");
         match sign {
-            "update" => drop(peer.act("bob", "Update", &actor)),
-            "post" => drop(peer.create("bob", "back", json!({}))),
-            _ => drop(id_of(ann, &peer.handle("bob"))),
-        }
+            "update" => peer.act("bob", "Update", &actor),
+            _ => peer.create("bob", "back", json!({})),
+        };
         assert!(is_shown(ann, &status), "{sign}");
     }
     assert_eq!(home(ann), ["spam", "back"]);

@@ -204,13 +204,16 @@ async fn a_returning_user_takes_one_call_for_each_frequent_request() {
         (reader, post)
     }));
     tokio::time::sleep(std::time::Duration::from_millis(5_100)).await;
-    let count = || log_so_far(&site).matches("for_user=true").count();
-    let start = count();
-    let of_marks = count() - start;
     for ((method, path), (reader, post)) in requests.into_iter().zip(pairs) {
+        // Authors are looked up anonymously, and background work has keys of its own.
+        let own = format!("key={:?}", Some(gaggle_client::token_key(&reader.token)));
+        let count = || {
+            let log = log_so_far(&site);
+            log.matches(&own).count() + log.matches("account cache miss").count()
+        };
         let before = count();
         let response = reader.call(method, &format!("/api/v1/{}", path.replace("ID", &post)), "", &Value::Null);
-        assert_eq!(count() - before - of_marks, 1, "{path}");
+        assert_eq!(count() - before, 1, "{path}");
         assert!(response.to_string().contains("\"acct\"") && (!path.ends_with("back") || response["language"] == "de"));
     }
 }
