@@ -55,7 +55,7 @@ class Site:
         udp = [line.split() for line in Path("/proc/net/snmp").read_text().splitlines() if line.startswith("Udp:")]
         processes = [Path(f"/proc/{pid}") for pid in self.cluster.pids]
         return [
-            (self.cluster.folder / "up.log").read_text().count("for_user=true"),
+            (self.cluster.folder / "up.log").read_text().count("call key=Some"),
             int(udp[1][udp[0].index("OutDatagrams")]),
             sum(int(read_words(process / "io")[3]) for process in processes) / 1_000,
             # This is the kernel's id of the CPU clock of a process.

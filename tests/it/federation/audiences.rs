@@ -69,13 +69,13 @@ fn edits_change_who_is_mentioned(Neighbours { ann, dot, near, .. }: &Neighbours)
 }
 
 fn boosts_keep_their_visibility(Neighbours { ann, dot, near, .. }: &Neighbours) {
-    near.followed_by("bob", ann);
+    let bob = near.followed_by("bob", ann);
     let followers = near.url("bob/followers");
     let unserved = json!({"id": near.url("bob/old"), "type": "Note", "attributedTo": near.url("bob"), "to": followers, "content": "old"});
     let public = dot.post("public");
     for (object, cc, visibility) in [(&unserved, Value::Null, "private"), (&public["uri"], json!(PUBLIC), "unlisted")] {
         near.deliver("bob", json!({"type": "Announce", "object": object, "to": followers, "cc": cc}));
-        let boost = list(ann, "timelines/home").remove(0);
+        let boost = list(ann, &format!("accounts/{bob}/statuses")).remove(0);
         assert_eq!(
             json!([boost["visibility"], boost["reblog"]["uri"]]),
             json!([visibility, object.get("id").unwrap_or(object)])

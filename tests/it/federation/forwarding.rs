@@ -20,7 +20,7 @@ fn boosted(Neighbours { ann, near, far, .. }: &Neighbours, words: &str) -> Value
 
 /// What makes a note the reply to a new post of Ann.
 fn below_post(Neighbours { ann, far, .. }: &Neighbours) -> Value {
-    let post = ann.post("Tea?");
+    let post = send(ann, "statuses", json!({"status": "Tea?"}));
     far.take("Create");
     json!({"inReplyTo": post["uri"]})
 }
