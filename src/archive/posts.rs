@@ -20,7 +20,7 @@ use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::text::{self, TextError};
+use gaggle_client::text::{TextError, TextLimit};
 use gaggle_client::v2::{
     Attachment, Client, Collection, NewPost, Operation, PageOf, PostId, PostView, Presentation, Profile, Timeline,
     Value, Visibility, key_of,
@@ -50,7 +50,8 @@ pub(super) async fn import(
     // Before the posts, because a lock protects those for followers.
     profile::import(client, &me, &spool.profile, report).await?;
     let archive = Arc::new(Mutex::new(archive));
-    let mut writer = Writer { client, destination, author: me.user, archive, scratch, report };
+    let limit = client.post_limit().await?;
+    let mut writer = Writer { client, destination, limit, author: me.user, archive, scratch, report };
     writer.set_pictures(&me, &spool.profile).await?;
     let (is_open, mut last) = (!me.locked && !spool.profile.is_locked, 0);
     for place in &spool.places {
@@ -58,7 +59,8 @@ pub(super) async fn import(
         let post = spool.read(*place)?;
         // Posts of one second keep their order, whichever hosts take them.
         let (uri, visibility, start) = (post.uri.clone(), post.visibility, post.micros.max(last + 1));
-        let thread = blocking(move || Ok(split::into_thread(post))).await?;
+        let stored = writer.stored_parts(&post).await?;
+        let thread = blocking(move || Ok(split::into_thread(post, limit, &stored))).await?;
         last = start + thread.len() as u64 - 1;
         let outcome = writer.write_thread(&thread, start).await?;
         for collection in [Collection::Like, Collection::Bookmark] {
@@ -90,6 +92,7 @@ async fn find(client: &Client, post: &PostId) -> Result<Option<PostView>, Client
 struct Writer<'a, D> {
     client: &'a Client,
     destination: &'a D,
+    limit: TextLimit,
     author: UserId,
     archive: Arc<Mutex<Container>>,
     scratch: PathBuf,
@@ -113,6 +116,19 @@ impl<D: Destination> Writer<'_, D> {
             self.report.note(&note, picture.name());
         }
         Ok(())
+    }
+
+    /// The texts that earlier imports have stored for a long post, up to the first that is missing or was edited.
+    async fn stored_parts(&self, old: &OldPost) -> Result<Vec<String>, Error> {
+        let mut texts = Vec::new();
+        let is_long = TextLimit::default().check(&old.text, &old.warning).is_err();
+        while is_long
+            && let Some(id) = local_id(self.author, &split::part_uri(&old.uri, texts.len()))
+            && let Some(here) = find(self.client, &id).await?.filter(|here| here.details.edited.is_none())
+        {
+            texts.push(here.text);
+        }
+        Ok(texts)
     }
 
     /// Writes the parts of one post. It ends at a part that was rejected, or that the user has changed or deleted since.
@@ -158,7 +174,7 @@ impl<D: Destination> Writer<'_, D> {
             && old.text.strip_prefix(start).is_some_and(|rest| !rest.starts_with('…'))
             && here.details.edited.is_none()
             && here.visibility() == old.visibility
-            && let Ok((whole, _)) = text::compose(&old.text, &old.warning, 0)
+            && let Ok((whole, _)) = self.limit.compose(&old.text, &old.warning, 0)
         {
             return match self.client.write(Operation::edit(here.post_id(), whole)).await {
                 Ok(_) => Ok(Outcome::Partial("a post that an earlier import had cut was completed".to_owned())),
@@ -189,7 +205,7 @@ impl<D: Destination> Writer<'_, D> {
         if let Some(here) = find(self.client, &id).await? {
             return self.compare(old, &here).await;
         }
-        if let Err(error) = text::compose(&old.text, &old.warning, old.media.len()) {
+        if let Err(error) = self.limit.compose(&old.text, &old.warning, old.media.len()) {
             return Ok(skipped(error));
         }
         let (mut changes, mut uploads) = (old.changes.clone(), Vec::new());
@@ -227,7 +243,7 @@ impl<D: Destination> Writer<'_, D> {
         if attachments.len() < uploads.len() || old.media.len() > limits::POST_ATTACHMENTS_MAX {
             changes.push("a file was left out: a post has up to four pictures or one video".to_owned());
         }
-        let (text, warning) = match text::compose(&old.text, &old.warning, attachments.len()) {
+        let (text, warning) = match self.limit.compose(&old.text, &old.warning, attachments.len()) {
             Ok(composed) => composed,
             Err(error) => return Ok(skipped(error)),
         };
@@ -283,7 +299,11 @@ impl<D: Destination> Writer<'_, D> {
 fn skipped(error: TextError) -> Outcome {
     let reason = match error {
         TextError::Blank => "it has neither text nor media",
-        TextError::TooLong(_) | TextError::TooLarge(_) | TextError::WarningTooLong => "it is longer than a post may be",
+        TextError::TooLong(_)
+        | TextError::TooLarge(_)
+        | TextError::OverLimit(..)
+        | TextError::OverSize(..)
+        | TextError::WarningTooLong => "it is longer than a post may be",
         TextError::ControlCharacter => "it has a control character",
         _ => "its text is invalid",
     };

@@ -9,6 +9,7 @@ use gaggle_base::limits;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::if_upgraded;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Value};
+use gaggle_client::v2::{Preferences, ProfileExtras};
 use gaggle_client::{ClientError, ErrorCode};
 
 /// The report's notes about a part of the profile, whose name is the example.
@@ -40,12 +41,19 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
     }
     // The fields come last, because they may be too long.
     let mut preferences: Map<String, Json> = serde_json::from_str(&me.preferences).unwrap_or_default();
-    let fields = valid_fields(old, report);
+    let mut fields = Vec::from_iter(valid_fields(old, report).into_iter().cloned());
+    let here = Preferences::of(me).fields;
+    if !fields.is_empty() && !here.is_empty() {
+        if here != fields {
+            report.note(KEPT, "fields");
+        }
+        fields.clear();
+    }
+    let more = Preferences::split_off_fields(&mut fields);
     let fields = (!fields.is_empty()).then(|| ("fields", json!(fields)));
     for (key, value) in old.opt_outs.iter().map(|key| (*key, json!(false))).chain(fields) {
         match preferences.get(key) {
             Some(here) if *here == value => {}
-            Some(Json::Array(here)) if !here.is_empty() => report.note(KEPT, key),
             Some(_) | None => {
                 preferences.insert(key.to_owned(), value);
                 writes.push((key, Collection::Preferences, json!(preferences).to_string()));
@@ -64,6 +72,11 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
             }
             Err(error) => return Err(error.into()),
         }
+    }
+    if !more.is_empty() {
+        let extras = ProfileExtras { fields: more, ..me.extras.as_deref().cloned().unwrap_or_default() };
+        let done = if_upgraded(client.write(Operation::set_own(Collection::ProfileExtras, Value::of(&extras))).await)?;
+        report.note(if done.is_some() { IMPORTED } else { LEFT_OUT }, "further fields");
     }
     Ok(())
 }

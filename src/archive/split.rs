@@ -4,36 +4,51 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::old_post::OldPost;
 use gaggle_base::limits;
-use gaggle_client::text::{TextError, compose};
+use gaggle_client::text::TextLimit;
 
 /// The posts that one text may become. A long content warning, which each repeats, leaves little room.
 const PARTS_MAX: usize = 200;
 
 /// The post itself if it fits or cannot be split. Otherwise a thread, whose first post has its URL and its media.
-pub(super) fn into_thread(mut post: OldPost) -> Vec<OldPost> {
+///
+/// `stored` has the parts that an earlier import has written, perhaps under another limit. The thread continues them.
+pub(super) fn into_thread(mut post: OldPost, limit: TextLimit, stored: &[String]) -> Vec<OldPost> {
     let whole = std::mem::take(&mut post.text);
-    let Some(parts) = parts(&whole, &post.warning).filter(|parts| parts.len() > 1) else {
+    let Some(parts) = parts(&whole, &post.warning, limit, stored).filter(|parts| parts.len() > 1) else {
         return vec![OldPost { text: whole, ..post }];
     };
     post.changes.push("a long post became a thread".to_owned());
     let (uri, mut thread) = (post.uri.clone(), Vec::new());
     for part in parts {
         thread.push(OldPost { text: part.to_owned(), ..post.clone() });
-        let next = format!("{uri}/part-{}", thread.len() + 1);
+        let next = part_uri(&uri, thread.len());
         post = OldPost { parent: Some(post.uri), uri: next, media: Vec::new(), changes: Vec::new(), ..post };
     }
     thread
 }
 
-fn parts<'a>(text: &'a str, warning: &str) -> Option<Vec<&'a str>> {
-    let fits = |part: &str| !matches!(compose(part, warning, 0), Err(TextError::TooLong(_) | TextError::TooLarge(_)));
+/// The name of the part with this index, from which its id derives.
+pub(super) fn part_uri(uri: &str, index: usize) -> String {
+    if index == 0 { uri.to_owned() } else { format!("{uri}/part-{}", index + 1) }
+}
+
+fn parts<'a>(text: &'a str, warning: &str, limit: TextLimit, stored: &[String]) -> Option<Vec<&'a str>> {
+    let fits = |part: &str| limit.check(part, if warning.trim().is_empty() { "" } else { warning }).is_ok();
     let (mut parts, mut rest) = (Vec::new(), text.trim());
+    for part in stored {
+        let Some(after) = rest.strip_prefix(part.trim()) else { break };
+        parts.push(&rest[..rest.len() - after.len()]);
+        rest = after.trim_start();
+        if rest.is_empty() {
+            return Some(parts);
+        }
+    }
     while !fits(rest) {
-        if rest.len() > limits::ARCHIVE_TEXT_BYTES_MAX || parts.len() == PARTS_MAX {
+        if rest.len() > limits::ARCHIVE_TEXT_BYTES_MAX || parts.len() >= PARTS_MAX {
             return None;
         }
         let ends = rest.grapheme_indices(true).skip(1).map(|(at, _)| at);
-        let ends: Vec<usize> = ends.take_while(|at| *at <= limits::TEXT_BYTES_MAX).collect();
+        let ends: Vec<usize> = ends.take_while(|at| *at <= limit.bytes).collect();
         let ends = &ends[..ends.partition_point(|end| fits(&rest[..*end]))];
         // At a line, else at a word, else outside links and mentions, else anywhere.
         let breaks: [fn(char) -> bool; 4] =

@@ -110,3 +110,5 @@ pub const POST_APPS: u16 = limits::VERSION_16;
 pub const ONE_CALL: u16 = limits::VERSION_16;
 /// A relay may learn from heartbeats what another host has got from a third.
 pub const QUIET_STREAMS: u16 = limits::VERSION_16;
+/// An entry may be large: a long post, alt text, profile field or document of the site.
+pub const LONG_TEXTS: u16 = limits::VERSION_16;

@@ -14,6 +14,7 @@ mod damage;
 mod dates;
 mod evidence;
 mod federation;
+mod long_texts;
 mod profiles;
 mod queues;
 mod reads;
@@ -31,6 +32,7 @@ pub use damage::*;
 pub use dates::*;
 pub use evidence::*;
 pub use federation::*;
+pub use long_texts::*;
 pub use profiles::*;
 pub use queues::*;
 pub use reads::*;
@@ -64,7 +66,7 @@ pub const POST_RECIPIENTS_MAX: usize = 32;
 /// Pictures in one post. A video or audio file must be alone. More is rejected.
 pub const POST_ATTACHMENTS_MAX: usize = 4;
 /// Characters of an attachment's alt text. More is rejected.
-pub const DESCRIPTION_CHARS_MAX: usize = 1_000;
+pub const DESCRIPTION_CHARS_MAX: usize = 1_500;
 /// Bytes of a post's text, warning, recipients and attachments together: what an entry has left for them. More is rejected.
 pub const POST_BYTES_MAX: usize = ENTRY_BYTES_MAX - 512 - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX;
 /// Bytes of the value of a typed record. More is rejected.
@@ -174,8 +176,8 @@ pub const FEED_SUSPENDED_POSTS_MIN: usize = 40;
 
 /// Bytes of one frame on a stream, without its length prefix. For a longer one the connection is closed.
 pub const FRAME_BYTES_MAX: usize = 4 << 20;
-/// Bytes of one frame from a client: enough for a post, a session token and a cursor. A longer frame closes the
-/// connection.
+/// Bytes of one frame from a client, unless it is a request: enough for a session token and a cursor. A longer frame
+/// closes the connection.
 pub const CLIENT_FRAME_BYTES_MAX: usize = 96 << 10;
 /// Bytes of a request without its token. With a token, it fits into the 32 KiB that earlier releases accept. The client
 /// library rejects more, because the server would close a connection that many users may share.
@@ -194,8 +196,8 @@ pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
 const ORIGIN_BYTES_MAX: usize = 17 + 5 + 10;
 /// Bytes of one heartbeat: what the smallest QUIC datagram can carry on any path. Optional parts are left out to fit.
 pub const HEARTBEAT_BYTES_MAX: usize = 1_000;
-/// Bytes of one encoded entry: a post of 1,000 four-byte characters, its ids and its dependencies. A longer entry is
-/// invalid.
+/// Bytes of one encoded entry: a post of 1,000 four-byte characters, its ids and its dependencies. Only a large entry
+/// of cluster version 16 may have more.
 pub const ENTRY_BYTES_MAX: usize = 14 << 10;
 
 /// Bytes by which the disk of each host grows with an entry, besides what its author wrote: keys, indexes and the log.
@@ -498,7 +500,9 @@ pub const REPORT_MEMORY: Duration = Duration::from_secs(5);
 /// A read transaction that lasts longer than this is logged, because it keeps freed pages from being used again.
 pub const READ_TRANSACTION_MAX: Duration = Duration::from_secs(1);
 
-const _: () = assert!(BATCH_BYTES_MAX + ENTRY_BYTES_MAX + 4_096 < FRAME_BYTES_MAX);
+const _: () = assert!(LARGE_BODY_BYTES_MAX + CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 256 < REQUEST_FRAME_BYTES_MAX);
+const _: () = assert!(SNAPSHOT_BYTES_MAX + EDIT_HISTORY_BYTES_MAX + 2 * LARGE_ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
+const _: () = assert!(BATCH_BYTES_MAX + LARGE_ENTRY_BYTES_MAX + 4_096 < FRAME_BYTES_MAX);
 const _: () = assert!(SNAPSHOT_BYTES_MAX + ENTRY_BYTES_MAX + 4_096 < FRAME_BYTES_MAX);
 const _: () = assert!(BACKUP_CHUNK_BYTES * 2 + ENTRY_BYTES_MAX < BACKUP_FRAME_BYTES_MAX);
 const _: () = assert!(LOG_BLOCK_ENTRIES * LOG_BLOCKS_KEPT > 2 * LAG_ALARM);
@@ -513,7 +517,7 @@ const _: () =
 const _: () = assert!(ENROLMENT_ORIGINS_MAX + HOSTS_MAX <= CLOSED_ORIGINS);
 const _: () = assert!(CLOSED_ORIGINS + HOSTS_MAX <= CLUSTER_ORIGINS_MAX);
 const _: () = assert!(2 * CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 1_024 < LONG_BODY_BYTES_MAX);
-const _: () = assert!(ANSWER_BYTES_MAX + ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
+const _: () = assert!(ANSWER_BYTES_MAX + LARGE_ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(FEED_BYTES_MAX + FEED_LATE_POSTS_MAX * (TEXT_BYTES_MAX + 1_024) < FRAME_BYTES_MAX);
 // Two heartbeats in a row may be lost.
 const _: () = assert!(RELAY_HEARTBEAT.as_millis() * 2 < HOST_TIMEOUT_MIN.as_millis());

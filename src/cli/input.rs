@@ -10,12 +10,13 @@ use crate::failure::Failure;
 use crate::output::Output;
 use gaggle_base::convert::text::{InvalidLine, Lines};
 use gaggle_base::id::PostText;
-use gaggle_client::text::{TextError, compose};
+use gaggle_client::text::{TextError, TextLimit};
+use gaggle_client::v2::{Change, NewPost, Operation, Revision};
 
 /// Lines that wait to be taken.
 const LINES_WAITING_MAX: usize = 256;
 /// Bytes of a line that are kept: more than any post may have, or any line of an export with its cursor.
-const LINE_BYTES_MAX: usize = 64 * gaggle_base::limits::POST_CHARS_MAX;
+const LINE_BYTES_MAX: usize = 4 * gaggle_base::limits::LARGE_ENTRY_BYTES_MAX;
 
 /// What to do about a text that is too long.
 const SHORTEN: &str = "the limit is 1,000 characters";
@@ -76,7 +77,7 @@ pub(crate) fn lines_of(input: impl Read + Send + 'static) -> mpsc::Receiver<Line
 
 fn invalid_line(error: InvalidLine) -> Failure {
     Failure::usage(error.to_string()).hint(match error {
-        InvalidLine::TooLong(_) => SHORTEN,
+        InvalidLine::TooLong(_) => "shorten it",
         InvalidLine::Encoding => "convert it to UTF-8, for example with iconv",
     })
 }
@@ -86,14 +87,43 @@ pub(crate) fn post_text(text: &str) -> Result<PostText, Failure> {
     Ok(post_texts(text, "", 0)?.0)
 }
 
-/// Checks the text and the content warning of a post. Tabs become spaces, and line ends those of Unix.
+/// Checks the text and the content warning of a post. Tabs become spaces, and line ends those of Unix. Only the
+/// primary knows the site's limit of characters.
 pub(crate) fn post_texts(
     text: &str,
     warning: &str,
     attachments: usize,
 ) -> Result<(PostText, Option<PostText>), Failure> {
     let [text, warning] = [text, warning].map(|text| text.replace('\t', "    ").replace("\r\n", "\n"));
-    compose(&text, &warning, attachments).map_err(|error| match error {
+    TextLimit::STORABLE.compose(&text, &warning, attachments).map_err(invalid_text)
+}
+
+/// [`post_text`] under a known limit.
+pub(crate) fn text_within(text: &str, limit: TextLimit) -> Result<PostText, Failure> {
+    let text = post_text(text)?;
+    limit.check(text.as_str(), "").map(|()| text).map_err(invalid_text)
+}
+
+/// The text and the warning of a post or edit, if a site may find them too long.
+pub(crate) fn long_texts(op: &Operation) -> Option<(String, String)> {
+    let (Operation::Post(NewPost { text, presentation, .. })
+    | Operation::Revision(Revision { change: Change { text: Some(text), presentation, .. }, .. })) = op
+    else {
+        return None;
+    };
+    let warning = presentation.as_ref().and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str);
+    TextLimit::default().check(text.as_str(), warning).is_err().then(|| (text.to_string(), warning.to_owned()))
+}
+
+/// What the user reads about a text that cannot be posted.
+pub(crate) fn invalid_text(error: TextError) -> Failure {
+    match error {
+        TextError::OverLimit(count, max) => {
+            Failure::usage(format!("the text has {count} characters")).hint(format!("the limit is {max} characters"))
+        }
+        TextError::OverSize(bytes, max) => {
+            Failure::usage(format!("the text has {bytes} bytes")).hint(format!("the limit is {max} bytes"))
+        }
         TextError::Blank => Failure::usage("the post is empty").hint("add some text"),
         TextError::TooLong(count) => Failure::usage(format!("the text has {count} characters")).hint(SHORTEN),
         TextError::TooLarge(bytes) => Failure::usage(format!("the text has {bytes} bytes"))
@@ -103,7 +133,7 @@ pub(crate) fn post_texts(
             Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
         }
         _ => Failure::usage("the text is invalid"),
-    })
+    }
 }
 
 /// Whether a text is nothing but what looks like an option.
@@ -129,7 +159,7 @@ mod tests {
     #[test]
     fn a_refused_text_says_why() {
         assert!(post_text("hello").is_ok());
-        let refused = |text: &str| post_text(text).unwrap_err().to_text();
+        let refused = |text: &str| text_within(text, TextLimit::default()).unwrap_err().to_text();
         assert_eq!(refused(""), "gaggle: the post is empty; add some text");
         assert_eq!(refused(&"x".repeat(1001)), format!("gaggle: the text has 1001 characters; {SHORTEN}"));
         assert_eq!(refused(" \n"), refused(""));

@@ -20,6 +20,7 @@ use tokio::task::JoinHandle;
 use crate::context::{Context, Target};
 use crate::escape::escape;
 use crate::failure::{Failure, Kind, Retry};
+use crate::input::{invalid_text, long_texts};
 use crate::output::{Output, Paint};
 use crate::posts::{self, KnownPost};
 use crate::profile::Profile;
@@ -336,7 +337,16 @@ impl Session {
     ) -> Result<Acknowledged, Failure> {
         self.shorten_names(&mut op);
         self.fetch_accounts(&op).await?;
-        self.write_with(Retry::ById, id, op, ack).await
+        let long = long_texts(&op);
+        let result = self.write_with(Retry::ById, id, op, ack).await;
+        // A text over the site's limit is a mistake in the command, and has that exit status.
+        if let (Err(failure), Some((text, warning))) = (&result, long)
+            && matches!(failure.kind, Kind::Refused(code) if code.may_need_upgrade())
+            && let Ok(limit) = self.0.client.post_limit().await
+        {
+            limit.check(&text, &warning).map_err(invalid_text)?;
+        }
+        result
     }
 
     /// Writes with a new request id, for commands that have no `--id` because they are safe to repeat.

@@ -16,7 +16,6 @@ use crate::error::ClientError;
 use crate::messages::{DriverMessage, Shared};
 use crate::options::{ClientOptions, ServerAddr};
 use crate::session::{Ask, CallId};
-use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, PublicKey, SessionToken};
 use gaggle_base::limits;
@@ -198,9 +197,7 @@ impl Client {
         mut terms: Option<ActTerms>,
         deadline: Instant,
     ) -> Result<Response, ClientError> {
-        let bytes = convert::encode(&body).len();
-        let has_long_cursors = || self.token().vector.len() > limits::TOKEN_ORIGINS_MAX;
-        if bytes > limits::LONG_BODY_BYTES_MAX || (bytes > limits::CLIENT_BODY_BYTES_MAX && !has_long_cursors()) {
+        if !body.fits(gaggle_protocol::wire::VERSION, || self.token().vector.len()) {
             return Err(ClientError::Invalid("the request is too large".to_owned()));
         }
         let permit = timeout_at(deadline, Arc::clone(&self.session.permits).acquire_owned()).await;

@@ -237,6 +237,7 @@ impl<'a> Proposal<'a> {
             Storage::new(topology, &self.file.base(), topology.hosts[0].id, Some(&bucket)).check_bucket().await;
         Ok(checked
             .err()
+            .map(std::io::Error::from)
             .map(|error| format!("uploads would fail with these media.s3 and media.s3_credentials: {error}")))
     }
 

@@ -110,7 +110,10 @@ fn check_limits(ann: &App) {
     for excess in [format!("x{longest}"), format!("{} http://a.io/{}", "x".repeat(977), "y".repeat(20))] {
         assert!(rejected(ann, "PUT", &path, &json!({"status": excess})).contains(" 1 characters too long"));
     }
-    assert!(rejected(ann, "POST", STATUSES, &json!({"status": "👩‍👩‍👧‍👦".repeat(201)})).contains("5,000 bytes"));
+    assert!(
+        rejected(ann, "POST", STATUSES, &json!({"status": format!("e{}", "\u{301}".repeat(16_000))}))
+            .contains("32000 bytes")
+    );
 
     for (method, path) in [("POST", STATUSES), ("PUT", &path)] {
         let status = ann.call(method, path, "", &json!({"status": " ", "spoiler_text": "careful"}));

@@ -281,7 +281,17 @@ impl PostText {
     }
 
     fn decode(text: &str) -> Result<Self, InvalidName> {
-        if is_printable(text) && text.len() <= limits::TEXT_BYTES_MAX { Ok(Self(text.into())) } else { text.parse() }
+        if is_printable(text) && text.len() <= limits::LONG_TEXT_BYTES_MAX {
+            Ok(Self(text.into()))
+        } else {
+            text.parse()
+        }
+    }
+
+    /// Whether it has more bytes than a process before version 16 can decode.
+    #[doc(hidden)]
+    pub fn is_large(&self) -> bool {
+        self.0.len() > limits::TEXT_BYTES_MAX
     }
 
     /// Whether it has more code points than a process before version 6 can decode.

@@ -2,5 +2,5 @@
 
 /// The most name-value fields in a profile.
 pub const FIELDS_MAX: usize = 10;
-/// The most characters in a field's name or value, chosen so that the first fields fit into the stored preferences.
-pub const FIELD_CHARS_MAX: usize = 100;
+/// The most characters in a field's name or value.
+pub const FIELD_CHARS_MAX: usize = 255;

@@ -135,6 +135,7 @@ struct RawLog {
 struct RawPosts {
     max_age: Option<Spanned<String>>,
     max_count: Option<Spanned<u64>>,
+    max_characters: Option<Spanned<usize>>,
 }
 
 #[derive(Deserialize)]
@@ -326,7 +327,13 @@ impl Checker<'_> {
         };
         let first_gateway = raw.host.iter().flat_map(|host| &host.process).find_map(|process| process.http.as_ref());
         let first_gateway = first_gateway.map(|addr| format!("http://{}", addr.get_ref()));
+        // Released programs may post 1,000 characters, so the limit cannot be lower.
+        let post_chars = |chars: &Spanned<usize>| match *chars.get_ref() {
+            chars @ crate::limits::POST_CHARS_MAX..=crate::limits::LONG_POST_CHARS_MAX => Ok(chars),
+            _ => Err(source.error(chars.span(), "max_characters must be a number from 1000 to 10000")),
+        };
         Ok(Settings {
+            post_chars: raw.posts.max_characters.as_ref().map(post_chars).transpose()?,
             federation: raw.federation.check(source, web.url.as_deref(), first_gateway)?,
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,

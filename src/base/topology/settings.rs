@@ -59,6 +59,8 @@ pub struct Settings {
     pub has_link_previews: bool,
     /// Whether the posts of a spam wave are filtered until staff decide.
     pub holds_waves: bool,
+    /// The most characters of a new post, if not the default.
+    pub post_chars: Option<usize>,
     /// The stamp of the bucket's credentials, if they are the cluster's. Their path stays the same when they change.
     pub(super) credentials_stamp: u64,
     /// The `public` address of each host that has one.
@@ -70,29 +72,12 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Whether a process behaves alike under both, so that it need not restart.
-    pub fn is_alike_for(&self, other: &Self, process: &ProcessSpec) -> bool {
-        let without_gateway = |settings: &Self| Self {
-            email: None,
-            confirms_email: false,
-            federation: None,
-            failover: None,
-            alerts: Alerts::default(),
-            allows_private_outbound: false,
-            has_link_previews: false,
-            holds_waves: false,
-            ..settings.clone()
-        };
-        self == other || (process.http.is_none() && without_gateway(self) == without_gateway(other))
-    }
-
     /// Whether gateways terminate TLS themselves, with certificate files or by ACME.
     pub fn is_https(&self, topology: &Topology) -> bool {
         topology.web.tls.is_some() || self.acme.is_some()
     }
 
     /// The address at which apps reach a gateway: its host's `public`, else the IP address of its `http` or `addr`.
-    #[allow(dead_code, reason = "the DNS service is its first user")]
     pub fn public_ip(&self, process: &ProcessSpec) -> IpAddr {
         let http = process.http.map(|http| http.ip()).filter(|ip| !ip.is_unspecified());
         self.public.get(&process.host).copied().or(http).unwrap_or(process.addr.ip())

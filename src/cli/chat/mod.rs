@@ -30,7 +30,7 @@ pub(crate) use history::History;
 
 use crate::escape::{escape, escape_lines};
 use crate::failure::Failure;
-use crate::input::post_text;
+use crate::input::text_within;
 use crate::output::{Output, Paint};
 use crate::session::notice_text;
 use completion::{Completion, Known};
@@ -38,6 +38,7 @@ use editor::{Editor, Way};
 use gaggle_base::convert;
 use gaggle_base::id::{PostText, RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_client::text::TextLimit;
 use gaggle_client::{HostId, Notice, PostId, ProcessId};
 use mistakes::{is_private, needs_confirmation, not_a_post, recipient};
 
@@ -175,6 +176,7 @@ pub(crate) struct Chat {
     day: String,
     /// The host and process that serve the session, or `None` during a failover.
     served_by: Option<(HostId, ProcessId)>,
+    limit: TextLimit,
 }
 
 impl Chat {
@@ -206,7 +208,12 @@ impl Chat {
             printed: VecDeque::new(),
             day: String::new(),
             served_by,
+            limit: TextLimit::default(),
         }
+    }
+
+    pub(crate) fn set_limit(&mut self, limit: TextLimit) {
+        self.limit = limit;
     }
 
     pub(crate) fn set_bell(&mut self, bell: Bell) {
@@ -468,7 +475,7 @@ impl Chat {
         if recipient(text).is_some() {
             return self.restore_input(text, &not_a_post());
         }
-        match post_text(text.trim_end()) {
+        match text_within(text.trim_end(), self.limit) {
             Ok(post) => vec![Effect::Post(self.begin(text, Until::Shown, now), post)],
             Err(failure) => self.restore_input(text, &failure),
         }

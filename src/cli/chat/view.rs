@@ -7,7 +7,6 @@ use crate::chat::{Chat, Place};
 use crate::escape::escape;
 use crate::output::{Output, Paint, minutes_text};
 use crate::wrap::{cut, painted_rows, width, wrapped_row};
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 
 /// A post is shown as being on its way after so long: usually the feed is faster.
@@ -16,8 +15,8 @@ const PENDING_AFTER_MICROS: u64 = 250_000;
 const PENDING_ROWS: usize = 3;
 /// Rows of the input that are shown.
 const INPUT_ROWS: usize = 8;
-/// From so many characters on, they are counted.
-const COUNT_FROM: usize = limits::POST_CHARS_MAX - 100;
+/// Characters are counted once only so many are left.
+const COUNTED: usize = 100;
 
 /// The live area.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -117,8 +116,8 @@ impl Chat {
             None => "reconnecting".to_owned(),
         };
         let count = gaggle_client::text::length(self.input.text());
-        if count >= COUNT_FROM {
-            right = format!("{count} of {} characters  {right}", limits::POST_CHARS_MAX);
+        if count + COUNTED >= self.limit.chars {
+            right = format!("{count} of {} characters  {right}", self.limit.chars);
         }
         let room = self.columns.saturating_sub(right.width() + 2);
         let left = match &self.completion {
@@ -126,7 +125,7 @@ impl Chat {
             None => self.output.paint(Paint::Dim, &self.who_is_there(room)),
         };
         let gap = " ".repeat(self.columns.saturating_sub(right.width() + width(&left)));
-        let is_urgent = self.served_by.is_none() || count > limits::POST_CHARS_MAX;
+        let is_urgent = self.served_by.is_none() || count > self.limit.chars;
         let right = self.output.paint(if is_urgent { Paint::Strong } else { Paint::Dim }, &right);
         format!("{left}{gap}{right}")
     }

@@ -233,6 +233,11 @@ impl Calls {
             let result = without_version_2(&call.ask.body, targets.token);
             return self.finish(cx, key, result);
         };
+        if !cx.connections.knows(id, capability::LONG_TEXTS)
+            && !body.fits(limits::VERSION_15, || targets.token.vector.len())
+        {
+            return self.finish(cx, key, Err(needs_upgrade().into()));
+        }
         call.state = CallState::Sent(id);
         let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
         cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms });

@@ -19,6 +19,7 @@ use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
 use gaggle_protocol::model::requests::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
+use gaggle_protocol::model::text::TextLimit;
 use gaggle_protocol::model::users::account::{Profile, Relationship};
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::reads;
@@ -277,6 +278,11 @@ impl Client {
         after: String,
     ) -> Result<(Vec<Profile>, Option<String>), ClientError> {
         self.read(reads::accounts::search(text, after)).await
+    }
+
+    /// How long a post may be on this site. [`TextLimit::compose`] validates a text under that limit.
+    pub async fn post_limit(&self) -> Result<TextLimit, ClientError> {
+        self.read(reads::accounts::post_limit()).await
     }
 
     /// Up to [`limits::ANSWER_NOTIFICATIONS_MAX`] notifications before a timestamp, the newest first, and the cursor from

@@ -170,6 +170,14 @@ impl Node {
         }
     }
 
+    /// The new node with the setting `posts.max_characters`. [`NodeConfig`] is released, and cannot gain a field.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_post_chars(mut self, chars: Option<usize>) -> Self {
+        self.serving.set_post_chars(chars);
+        self
+    }
+
     /// Handles an event, and appends its effects to `out`.
     pub fn handle_input(&mut self, now: Now, input: Input, out: &mut Outputs) {
         if self.phase == Phase::Gone {

@@ -175,6 +175,10 @@ impl Serving {
         }
     }
 
+    pub(crate) fn set_post_chars(&mut self, chars: Option<usize>) {
+        self.settings.admission.post_chars = chars;
+    }
+
     fn leadership(&self) -> Option<&Leadership> {
         match &self.state {
             State::Leading(leadership) => Some(leadership),

@@ -55,6 +55,8 @@ pub struct QueryRequest {
     pub high_watermark: VersionVector,
     /// No entry with this timestamp or an earlier one can still arrive. Only the queries of an inbox need it.
     pub(crate) stable: Hlc,
+    /// The setting `posts.max_characters`.
+    pub(crate) post_chars: Option<usize>,
     /// Whether the response also gets the accounts that it names.
     #[doc(hidden)]
     pub with_accounts: bool,
@@ -83,6 +85,7 @@ impl QueryRequest {
             readers,
             high_watermark,
             stable: Hlc::ZERO,
+            post_chars: None,
             with_accounts: false,
             now: Wall(0),
         }
@@ -188,7 +191,7 @@ impl QueryRequest {
             Query::Suggestions(limit) => suggestions::read(viewer, *limit),
             Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
-            Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable)?,
+            Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable, self.post_chars)?,
             Query::FollowedTags => hashtags::followed(view, user),
             Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,

@@ -44,7 +44,7 @@ pub const HLC_MAX: Hlc = Hlc(u64::MAX - (1 << 40));
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     /// They are longer than any entry may be.
-    #[error("an entry of {0} bytes is over the limit of {max}", max = limits::ENTRY_BYTES_MAX)]
+    #[error("an entry of {0} bytes is over the limit of {max}, or of {large} for a long text", max = limits::ENTRY_BYTES_MAX, large = limits::LARGE_ENTRY_BYTES_MAX)]
     TooLong(usize),
     /// They are not the canonical bytes of an entry.
     #[error("not an entry: {0}")]
@@ -81,7 +81,7 @@ pub fn parse<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, String> {
 }
 
 fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
-    if bytes.len() <= limits::ENTRY_BYTES_MAX { Ok(()) } else { Err(EntryError::TooLong(bytes.len())) }
+    if bytes.len() <= limits::LARGE_ENTRY_BYTES_MAX { Ok(()) } else { Err(EntryError::TooLong(bytes.len())) }
 }
 
 /// Decodes an entry, and rejects bytes that [`encode`] would not have written.
@@ -111,6 +111,9 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
             return Err(EntryError::Malformed("an original timestamp that it cannot have".into()));
         }
         bytes.extend(convert::encode(&at));
+    }
+    if bytes.len() > limits::ENTRY_BYTES_MAX && since(entry) < capability::LONG_TEXTS {
+        return Err(EntryError::TooLong(bytes.len()));
     }
     check_length(&bytes)?;
     Ok(bytes)

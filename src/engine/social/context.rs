@@ -3,12 +3,14 @@
 use crate::replica::rows::Rows;
 use crate::social::tables::view::View;
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
 use gaggle_protocol::model::job::job_account;
 use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::text::TextLimit;
 pub(crate) use gaggle_protocol::rejection::bad_request;
 
 /// What admission knows besides the rows: the topology's rules for new names, and the state of the primary.
@@ -24,6 +26,10 @@ pub struct AdmissionRules {
     pub is_cut_off: bool,
     /// The accounts that are far over their quota.
     pub in_debt: Box<[UserId]>,
+    /// The setting `posts.max_characters`.
+    pub post_chars: Option<usize>,
+    /// The number of hosts that accept writes.
+    pub hosts: usize,
 }
 
 impl AdmissionRules {
@@ -103,6 +109,14 @@ impl<'a> Context<'a> {
     /// Whether a background job writes for the account.
     pub(crate) fn is_job(&self) -> bool {
         job_account(&self.key).is_some()
+    }
+
+    /// How long the text of a new post may be. An imported or scheduled post was written under a limit of its own time.
+    pub(crate) fn text_limit(&self) -> TextLimit {
+        if self.is_import() || self.is_job() {
+            return TextLimit::of_site(Some(limits::LONG_POST_CHARS_MAX));
+        }
+        TextLimit::of_site(self.rules.post_chars).at_version(self.version)
     }
 
     /// Whether a gateway writes what another server has sent.

@@ -35,8 +35,9 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
         let value = Value::of(&copy(cx, report, post)?);
         Some(Record::from_parts(Collection::Evidence, key(report, post), value))
     };
-    // The first release accepted edits that are too large to copy. Such a post must still be reportable.
-    posts.iter().filter_map(record).filter(|record| policy::check(record, operator_id()).is_ok()).collect()
+    // Before version 16, a post can be too large to copy. It must still be reportable.
+    let is_storable = |record: &Record| record.since() <= cx.version && policy::check(record, operator_id()).is_ok();
+    posts.iter().filter_map(record).filter(is_storable).collect()
 }
 
 fn copy(cx: Context<'_>, report: KeyHash, post: &PostId) -> Option<Evidence> {

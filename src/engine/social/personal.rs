@@ -2,6 +2,7 @@
 
 use crate::replica::meta;
 use crate::replica::requests::RequestRow;
+use crate::social::accounts::directory;
 use crate::social::auth::{devices, issuers};
 use crate::social::posts::deleted;
 use crate::social::tables::names;
@@ -18,11 +19,17 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::text::TextLimit;
 use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_protocol::unknown_variant;
 
-/// Evaluates a query, given the host's stable timestamp.
-pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery, stable: Hlc) -> Result<QueryResponse, Refusal> {
+/// Evaluates a query, given the host's stable timestamp and the setting `posts.max_characters`.
+pub(crate) fn read(
+    viewer: &Viewer<'_>,
+    query: &PersonalQuery,
+    stable: Hlc,
+    post_chars: Option<usize>,
+) -> Result<QueryResponse, Refusal> {
     let (view, preferences) = (viewer.view, &viewer.preferences);
     // A revocation is known at any version.
     let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
@@ -34,6 +41,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PersonalQuery, stable: Hlc) -> R
             let members = preferences.members(*list).into_iter();
             Value::of(&members.map(|user| names::shown_or_id(view.rows, user)).collect::<Vec<_>>())
         }
+        PersonalQuery::PostLimit => Value::of(&TextLimit::of_site(post_chars).at_version(meta::version(view.rows))),
+        PersonalQuery::FollowedMatches(text) => return Ok(directory::search_followed(viewer, text)),
         PersonalQuery::ListsWith(account) => {
             let lists = preferences.lists().into_iter().map(|(id, _)| id);
             Value::of(&lists.filter(|id| preferences.is_member(*id, *account)).collect::<Vec<_>>())

@@ -63,7 +63,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     let Ok(Ok((send, recv))) = timeout(limits::CONNECT_TIMEOUT, link.accept_bi()).await else {
         return (CloseCode::BadFrame, "no stream for requests was opened".to_owned());
     };
-    let mut reader = FrameReader::with_max(link.metered(recv), limits::CLIENT_FRAME_BYTES_MAX);
+    let mut reader = FrameReader::with_max(link.metered(recv), limits::REQUEST_FRAME_BYTES_MAX);
     let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
         Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
         Ok(
@@ -138,6 +138,7 @@ async fn read_requests(
             Ok(None) => std::future::pending().await,
             Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
         };
+        request.body.mark_edits(version);
         if version < request.body.since() {
             request.body = RequestBody::Unsupported;
         }

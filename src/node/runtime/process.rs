@@ -266,6 +266,7 @@ async fn run(
 
     let topology_hash = settings.unresolved(&options.topology).hash();
     let setup = tasks::Setup {
+        post_chars: settings.post_chars,
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
         files: Some(FileServer::of_disk(repair.files.clone(), &lmdb)),

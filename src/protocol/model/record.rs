@@ -193,6 +193,9 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.is_large() {
+            return limits::VERSION_16;
+        }
         let scheduled =
             (self.collection == Collection::ScheduledPost).then(|| self.value.get::<ScheduledPost>()).flatten();
         if scheduled.is_some_and(|one| one.post.local_only.is_some() || one.post.federated.is_some()) {
@@ -205,6 +208,26 @@ impl Record {
             return limits::VERSION_6;
         }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.since() }
+    }
+
+    /// Whether a process before version 16 rejects its value for its size.
+    fn is_large(&self) -> bool {
+        let has_large_text = |ScheduledPost { post, .. }| {
+            post.text.is_large()
+                || post.presentation.and_then(|options| options.warning).is_some_and(|text| text.is_large())
+        };
+        match (&self.value, self.collection) {
+            (Value::Text(text), _) => text.is_large(),
+            (Value::Typed(bytes), Collection::SiteSetting) => bytes.len() > limits::RECORD_BYTES_MAX,
+            (Value::Typed(bytes), Collection::ProfileExtras) => bytes.len() > limits::LARGE_RECORD_BYTES_MAX,
+            (Value::Typed(bytes), Collection::Evidence) => {
+                bytes.len() > limits::POST_BYTES_MAX + limits::EVIDENCE_EXTRA_BYTES
+            }
+            (Value::Typed(bytes), Collection::ScheduledPost) => {
+                bytes.len() > limits::LARGE_RECORD_BYTES_MAX || self.value.get().is_some_and(has_large_text)
+            }
+            (_, _) => self.attachment().is_some_and(|attachment| attachment.is_large()),
+        }
     }
 
     /// Whether a process before version 6 would reject its hashtag, or the number of code points in its text.

@@ -2,6 +2,7 @@
 
 use super::read::{Read, decoder};
 use crate::model::requests::query::{DirectoryOrder, Query, Related, TimeRange};
+use crate::model::text::TextLimit;
 use crate::model::users::account::{Profile, Relationship};
 use crate::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_base::id::UserId;
@@ -15,6 +16,17 @@ pub fn profile(name: Option<String>) -> Read<Profile> {
 /// One page of the accounts that match a text, and the `after` of the next.
 pub fn search(text: String, after: String) -> Read<(Vec<Profile>, Option<String>)> {
     Read::new(Query::SearchAccounts { text, after }, decoder!(Profiles { profiles, next } => (profiles, next)))
+}
+
+/// The first of the accounts that match a text and that the caller follows.
+pub fn search_followed(text: String) -> Read<Vec<Profile>> {
+    let query = Query::Personal(PersonalQuery::FollowedMatches(text));
+    Read::new(query, decoder!(Profiles { profiles, .. } => profiles)).or_empty()
+}
+
+/// How long the caller's new posts may be.
+pub fn post_limit() -> Read<TextLimit> {
+    Read::tagged(Query::Personal(PersonalQuery::PostLimit)).or_empty()
 }
 
 /// One page of the discoverable accounts.

@@ -222,10 +222,23 @@ impl RequestBody {
             Self::Perform { .. } => capability::COMMANDS,
             Self::Query(Query::Standing(_)) => capability::STANDING,
             Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,
+            Self::Query(Query::Personal(PersonalQuery::PostLimit | PersonalQuery::FollowedMatches(_))) => {
+                capability::LONG_TEXTS
+            }
             Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
             Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
             Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,
         }
+    }
+
+    /// Whether a process of this wire version accepts its size, in a cluster with so many origins. A larger request would
+    /// close the connection.
+    #[doc(hidden)]
+    pub fn fits(&self, version: u16, origins: impl FnOnce() -> usize) -> bool {
+        let bytes = gaggle_base::convert::encode(self).len();
+        bytes <= limits::CLIENT_BODY_BYTES_MAX
+            || (bytes <= limits::LARGE_BODY_BYTES_MAX && version >= capability::LONG_TEXTS && self.write_id().is_some())
+            || (bytes <= limits::LONG_BODY_BYTES_MAX && origins() > limits::TOKEN_ORIGINS_MAX)
     }
 
     /// What it requests, if it is a command.

@@ -1,17 +1,36 @@
-//! Fits responses to clients of the wire versions 4 to 13. They skip unknown fields of a response, but cannot decode an unknown
-//! kind of notification, collection or field of an entry, and would reconnect without end.
+//! Fits responses to clients of the wire versions 4 to 15. They skip unknown fields of a response, but cannot decode an unknown
+//! kind of notification, collection or field of an entry, and would reconnect without end. Of a long post they get the
+//! marked start, and cannot edit it.
 
+use super::client::RequestBody;
 use super::client::{FeedFrame, Response, ServerFrame};
 use crate::model::payload::Payload;
+use crate::model::posts::post::Presentation;
 use crate::model::posts::post::{Change, Post, Revision};
+use crate::model::record::Value;
+use crate::model::requests::command::Action;
 use crate::model::requests::export::ExportItem;
+use crate::model::requests::operation::Operation;
+use crate::model::requests::response::PostView;
 use crate::model::requests::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
+use crate::model::text::start_of_long;
+use gaggle_base::capability::LONG_TEXTS;
+use gaggle_base::id::PostText;
 use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13, VERSION_14};
 
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
+        if version < LONG_TEXTS
+            && let Self::Response { result: Ok(response), .. } = &mut self
+        {
+            if let Response::Queried(response) = response {
+                keep_starts(response);
+            } else if let Response::Performed(_, outcome) = response {
+                outcome.rendered.iter_mut().for_each(keep_starts);
+            }
+        }
         if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
             if let QueryResponse::Notifications { found, next, .. } = response
                 && version < VERSION_14
@@ -33,18 +52,79 @@ impl FeedFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < VERSION_14
+        if version < LONG_TEXTS
             && let Self::Events { events, .. } = &mut self
         {
-            events.retain_mut(|event| {
-                if let StreamEvent::Notification { notification, .. } = event {
-                    fit_notification(notification, version)
-                } else {
+            events.retain_mut(|event| match event {
+                StreamEvent::Post(post) | StreamEvent::Edited(post) => {
+                    post.keep_start();
                     true
                 }
+                StreamEvent::Notification { notification, .. } => {
+                    notification.post.iter_mut().for_each(PostView::keep_start);
+                    fit_notification(notification, version)
+                }
+                StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => true,
             });
         }
         self
+    }
+}
+
+impl RequestBody {
+    /// Marks the edits of a client with this wire version, if it gets only the start of a long post.
+    #[doc(hidden)]
+    pub fn mark_edits(&mut self, version: u16) {
+        if version >= LONG_TEXTS {
+            return;
+        }
+        let mark =
+            |revision: &mut Revision| revision.change.sees_only_start = revision.change.text.as_ref().map(|_| true);
+        let mark_operation = |op: &mut Operation| {
+            if let Operation::Revision(revision) = op {
+                mark(revision);
+            }
+        };
+        if let Self::Execute { op, .. } = self {
+            mark_operation(op);
+        } else if let Self::Perform { command, .. } = self {
+            if let Action::Operations(ops) = &mut *command.0 {
+                ops.iter_mut().for_each(mark_operation);
+            } else if let Action::Edit(revision, ..) = &mut *command.0 {
+                mark(revision);
+            }
+        }
+    }
+}
+
+/// Replaces each long text in a response with its marked start.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the others have no texts of posts")]
+fn keep_starts(response: &mut QueryResponse) {
+    match response {
+        QueryResponse::Posts { posts, .. } => posts.iter_mut().for_each(PostView::keep_start),
+        QueryResponse::Notifications { found, .. } => {
+            found.iter_mut().flat_map(|one| &mut one.post).for_each(PostView::keep_start);
+        }
+        QueryResponse::Conversations { found, .. } => found.iter_mut().for_each(|one| one.last.keep_start()),
+        QueryResponse::Value(Value::Text(text)) => keep_start(text, None),
+        QueryResponse::Exported { items, .. } => {
+            for item in items {
+                if let Payload::Post(Post { text, presentation, .. })
+                | Payload::Revision(Revision { change: Change { text: Some(text), presentation, .. }, .. }) =
+                    &mut item.payload
+                {
+                    keep_start(text, presentation.as_deref());
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+fn keep_start(text: &mut PostText, presentation: Option<&Presentation>) {
+    let warning = presentation.and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str);
+    if let Some(Ok(start)) = start_of_long(text.as_str(), warning).map(PostText::stored) {
+        *text = start;
     }
 }
 

@@ -24,10 +24,11 @@ const SMTP: &str = "email.smtp";
 const PASSWORD: &str = "email.password";
 
 /// The keys that admins may read and change.
-const EVERYDAY: [&str; 18] = [
+const EVERYDAY: [&str; 19] = [
     "people.registration",
     "people.public",
     "people.confirm_email",
+    "posts.max_characters",
     "moderation.hold_waves",
     "outbound.link_previews",
     "email.from",

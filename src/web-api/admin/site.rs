@@ -11,6 +11,7 @@ use crate::site::published_blocks;
 use gaggle_base::time::Hlc;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
+use gaggle_client::v2::admin_model::DOCUMENTS;
 use gaggle_client::v2::admin_model::{AccountView, Announcement, SiteInfo, Text};
 use gaggle_client::v2::{Attachment, Collection, Operation, RecordKey, Value, reads, shortcode};
 use gaggle_media::Purpose;
@@ -107,8 +108,9 @@ fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<Str
     if let Some(max) = line_chars_max.filter(|max| text.contains('\n') || graphemes(&text) > *max) {
         return Err(ApiError::invalid(format!("The {label} must be one line of at most {max} characters")));
     }
-    if text.len() > limits::SITE_TEXT_BYTES_MAX {
-        return Err(ApiError::invalid(format!("The {label} can have at most {} bytes", limits::SITE_TEXT_BYTES_MAX)));
+    let max = if DOCUMENTS.contains(&name) { limits::LONG_TEXT_BYTES_MAX } else { limits::SITE_TEXT_BYTES_MAX };
+    if text.len() > max {
+        return Err(ApiError::invalid(format!("The {label} can have at most {max} bytes")));
     }
     let is_address = |text: &str| text.contains('@') && !text.contains(char::is_whitespace);
     if name == "contact_email" && !text.is_empty() && !is_address(&text) {
@@ -120,6 +122,7 @@ fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<Str
 /// Changes the settings that the request names. An empty text restores the default.
 async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Verbatim>>) -> ApiResult {
     let (info, mut events, mut ops) = (current(&staff).await?, Vec::new(), Vec::new());
+    let mut documents = Vec::new();
     for (name, line_chars_max) in SETTINGS {
         let Some(Verbatim(Some(text))) = params.get(name) else { continue };
         let mut text = clean(name, text, line_chars_max)?;
@@ -130,10 +133,21 @@ async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Ver
         }
         if text != info.get(name).unwrap_or_default() {
             let key = RecordKey::Tag(name.parse().map_err(ApiError::internal)?);
+            let is_long = text.len() > limits::SITE_TEXT_BYTES_MAX;
             let value = if text.is_empty() { Value::Off } else { Value::of(&Text { text }) };
-            events.push(Event::new("change_setting").detail(name.replace('_', " ")));
-            ops.push(Operation::set(Collection::SiteSetting, key, value));
+            let event = Event::new("change_setting").detail(name.replace('_', " "));
+            let op = Operation::set(Collection::SiteSetting, key, value);
+            if is_long {
+                documents.push((event, op));
+            } else {
+                events.push(event);
+                ops.push(op);
+            }
         }
+    }
+    // A long document can fill a request.
+    for (event, op) in documents {
+        staff.act(event, op).await?;
     }
     staff.act_all(events, ops).await?;
     staff.caller.gateway.forget_site().await;

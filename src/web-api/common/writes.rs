@@ -2,7 +2,7 @@
 
 use gaggle_base::id::PostText;
 use gaggle_base::time::Hlc;
-use gaggle_client::text::compose;
+use gaggle_client::text::TextLimit;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -27,7 +27,9 @@ pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str
 pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
     let value = match text.trim() {
         "" => Value::Off,
-        _ if collection == Collection::About => Value::Text(compose(text, "", 0).map_err(ApiError::invalid)?.0),
+        _ if collection == Collection::About => {
+            Value::Text(TextLimit::of_site(None).compose(text, "", 0).map_err(ApiError::invalid)?.0)
+        }
         _ => Value::Text(PostText::stored(text.to_owned()).map_err(ApiError::invalid)?),
     };
     Ok(Operation::set_own(collection, value))

@@ -204,15 +204,29 @@ async fn scan_users(
     Ok(found)
 }
 
-/// The users who match a query. An exact match comes first.
+/// The users who match a query: an exact match, then those whom the caller follows, then the others.
 async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
-    let Some(name) = account_name(caller, query.q.trim()) else { return Ok(Vec::new()) };
+    let typed = query.q.trim();
+    let name = account_name(caller, typed).unwrap_or_else(|| typed.trim_start_matches('@').to_owned());
+    // Only names are indexed, so `bob@fa` searches for `bob`, and keeps the handles that start that way.
+    let words = name.split('@').next().unwrap_or_default();
+    let start = name.contains('@').then(|| name.to_lowercase());
+    let has_start =
+        |profile: &Profile| start.as_ref().is_none_or(|start| profile.name.to_lowercase().starts_with(start));
+    if words.is_empty() && start.is_some() {
+        return Ok(Vec::new());
+    }
     let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
-    let exact = keep_followed(caller, query.following, exact).await?.pop();
-    let is_other = |profile: &Profile| exact.as_ref().is_none_or(|exact| exact.user != profile.user);
-    let skip = window.skip.saturating_sub(usize::from(exact.is_some()));
-    let others = scan_users(caller, &name, query.following, Window { skip, ..window }, is_other).await?;
-    Ok(exact.into_iter().filter(|_| window.skip == 0).chain(others).take(window.limit).collect())
+    let mut first = keep_followed(caller, query.following, exact).await?;
+    if caller.me().is_ok() {
+        let exact = first.first().map(|profile| profile.user);
+        let followed = caller.client.read(reads::accounts::search_followed(words.to_owned())).await?;
+        first.extend(followed.into_iter().filter(|profile| Some(profile.user) != exact && has_start(profile)));
+    }
+    let is_other = |profile: &Profile| has_start(profile) && first.iter().all(|known| known.user != profile.user);
+    let skip = window.skip.saturating_sub(first.len());
+    let others = scan_users(caller, words, query.following, Window { skip, ..window }, is_other).await?;
+    Ok(first.into_iter().skip(window.skip).chain(others).take(window.limit).collect())
 }
 
 /// The posts that match a query.

@@ -20,7 +20,7 @@ use gaggle_base::convert::folded_handle;
 use gaggle_base::id::{PostText, RequestId};
 use gaggle_base::{convert, limits};
 use gaggle_client::text::{Syntax, remote_mentions};
-use gaggle_client::text::{compose, shorten_local_mentions};
+use gaggle_client::text::{TextLimit, shorten_local_mentions};
 use gaggle_client::v2::Defaults;
 use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
@@ -148,15 +148,20 @@ impl StatusParams {
         Ok(after)
     }
 
+    /// The site's limit. A short text needs no lookup of the cluster's version.
+    async fn limit(&self, caller: &Caller) -> TextLimit {
+        let bytes: usize = self.status.iter().chain(&self.spoiler_text).map(String::len).sum();
+        if bytes < limits::POST_CHARS_MAX / 4 { TextLimit::default() } else { caller.gateway.post_limit().await }
+    }
+
     /// The validated text and content warning.
-    fn text(&self, caller: &Caller, attachments: usize) -> ApiResult<(PostText, Option<PostText>)> {
+    fn text(&self, caller: &Caller, limit: TextLimit, attachments: usize) -> ApiResult<(PostText, Option<PostText>)> {
         let [text, warning] =
             [&self.status, &self.spoiler_text].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
         // Shortening a much longer text would only waste time.
         let is_local = |host: &str| caller.gateway.base_of_host(host).is_some();
-        let text =
-            if text.len() <= 2 * limits::TEXT_BYTES_MAX { shorten_local_mentions(&text, is_local) } else { text };
-        compose(&text, &warning, attachments).map_err(ApiError::invalid)
+        let text = if text.len() <= 2 * limit.bytes { shorten_local_mentions(&text, is_local) } else { text };
+        limit.compose(&text, &warning, attachments).map_err(ApiError::invalid)
     }
 }
 
@@ -225,7 +230,7 @@ async fn create(
     let request = request_id(&caller.client, &headers);
     let media = media.choices()?;
     let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
-    let (mut text, warning) = params.text(&caller, media.len())?;
+    let (mut text, warning) = params.text(&caller, params.limit(&caller).await, media.len())?;
     if later.is_some() || !remote_mentions(text.as_str()).is_empty() {
         caller = caller.with_profile().await?;
         let visibility = params.visibility.unwrap_or(default_visibility(caller.me()?));
@@ -281,7 +286,8 @@ async fn edit(
     let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
     let media = media.choices()?;
-    let (text, warning) = params.text(&caller, media.len())?;
+    let limit = params.limit(&caller).await.for_edit_of(&shown.text, shown.warning().unwrap_or_default());
+    let (text, warning) = params.text(&caller, limit, media.len())?;
     let before = shown.details.presentation.as_deref().cloned().unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };

@@ -61,14 +61,18 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
     let remote = if federation.is_some() { local } else { "disabled" };
     let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
+    let post_limit = visitor.gateway.post_limit().await;
+    // Until all hosts are upgraded, entries have less space.
+    let is_upgraded = post_limit != gaggle_client::text::TextLimit::default();
+    let description_chars = if is_upgraded { limits::DESCRIPTION_CHARS_MAX } else { 1_000 };
     json!({
         "urls": {"streaming": stream_url(base), "status": null, "about": about, "privacy_policy": about, "terms_of_service": terms},
         "vapid": {"public_key": push_key},
         "accounts": {
             "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
             "max_note_length": limits::ABOUT_CHARS_MAX,
-            "max_avatar_description_length": limits::DESCRIPTION_CHARS_MAX,
-            "max_header_description_length": limits::DESCRIPTION_CHARS_MAX,
+            "max_avatar_description_length": description_chars,
+            "max_header_description_length": description_chars,
             "max_featured_tags": gaggle_base::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
@@ -76,13 +80,13 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
             "profile_field_value_limit": FIELD_CHARS_MAX,
         },
         "statuses": {
-            "max_characters": limits::POST_CHARS_MAX,
+            "max_characters": post_limit.chars,
             "max_media_attachments": limits::POST_ATTACHMENTS_MAX,
             "characters_reserved_per_url": limits::LINK_CHARS,
         },
         "media_attachments": {
             "supported_mime_types": media::ACCEPTED_TYPES,
-            "description_limit": limits::DESCRIPTION_CHARS_MAX,
+            "description_limit": description_chars,
             // Android apps read these as 32-bit integers, and cannot log in if one is larger.
             "image_size_limit": i32::try_from(files.picture_bytes).unwrap_or(i32::MAX),
             "image_matrix_limit": i32::try_from(files.picture_pixels).unwrap_or(i32::MAX),

@@ -12,7 +12,7 @@ use gaggle_client::v2::QuotePolicy;
 use gaggle_client::v2::{Collection, Operation, Profile, ProfileUpdate, Value, Visibility, reads};
 use gaggle_media::Purpose;
 use gaggle_web::entities::account::editable_profile;
-use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, PREFERENCE_FIELDS_MAX, own_account};
+use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::links;
 use gaggle_web::media::{form, uploads};
@@ -161,7 +161,7 @@ async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
     let ((params, extra), [avatar, header]) =
         form::read::<(UpdateParams, ExtraParams), 2>(caller, request, names).await?;
     let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
-    let more_fields = fields.as_mut().map(|fields| fields.split_off(fields.len().min(PREFERENCE_FIELDS_MAX)));
+    let more_fields = fields.as_mut().map(Preferences::split_off_fields);
     let extra_ops = extra.writes(caller, more_fields).await?;
     let preferences = vec![preferences(&params, fields.as_deref())];
     let mut ops = Vec::new();

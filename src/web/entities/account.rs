@@ -23,9 +23,6 @@ use gaggle_client::v2::remote::{RemoteProfile, VerifiedLink, without_markup};
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use gaggle_federation::{html, http_url};
 
-/// How many of them are stored in the preferences, where older gateways read them.
-pub const PREFERENCE_FIELDS_MAX: usize = 4;
-
 /// A profile with its entity serialized once, because every status of the user embeds it.
 #[derive(Debug)]
 pub struct Account {

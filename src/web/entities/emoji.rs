@@ -12,14 +12,15 @@ pub fn all(site: &SitePictures, base: &str) -> Vec<Value> {
     site.emoji.iter().map(|(name, files)| emoji(name, files, base)).collect()
 }
 
-/// The emoji that these texts name, each once.
+/// The emoji that these texts name, once for each spelling: apps compare `:BlobGoose:` with its case.
 pub(crate) fn used_in<'a>(texts: impl IntoIterator<Item = &'a str>, site: &SitePictures, base: &str) -> Vec<Value> {
     if site.emoji.is_empty() {
         return Vec::new();
     }
     let between_colons = |text: &'a str| text.split_inclusive(':').skip(1).filter_map(|part| part.strip_suffix(':'));
     let names = texts.into_iter().flat_map(between_colons);
-    let used: BTreeMap<_, _> = names.filter_map(|name| site.emoji.get_key_value(name)).collect();
+    let used: BTreeMap<_, _> =
+        names.filter_map(|name| Some((name, site.emoji.get(&name.to_ascii_lowercase())?))).collect();
     used.into_iter().map(|(name, files)| emoji(name, files, base)).collect()
 }
 

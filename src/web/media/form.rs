@@ -15,7 +15,7 @@ use tokio_util::io::ReaderStream;
 use crate::error::{ApiError, ApiResult};
 use crate::params::Params;
 use crate::server::caller::Caller;
-use crate::server::middleware::{BODY_MAX, is_multipart};
+use crate::server::middleware::{LONG_BODY_MAX, is_multipart};
 use crate::server::upload_slots::UploadPermit;
 use gaggle_media::{Job, Limits, Purpose};
 
@@ -57,7 +57,7 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
             return Err(ApiError::unprocessable(format!("The parameter {name:.50} cannot be a file")));
         } else {
             let mut value = Vec::new();
-            while text_bytes <= BODY_MAX
+            while text_bytes <= LONG_BODY_MAX
                 && let Some(chunk) = part.chunk().await.map_err(ApiError::bad_request)?
             {
                 text_bytes += chunk.len();
@@ -65,8 +65,8 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
             }
             text.push((name, String::from_utf8_lossy(&value).into_owned()));
         }
-        if text_bytes > BODY_MAX {
-            let message = format!("The parameters besides files can have at most {BODY_MAX} bytes");
+        if text_bytes > LONG_BODY_MAX {
+            let message = format!("The parameters besides files can have at most {LONG_BODY_MAX} bytes");
             return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message));
         }
     }

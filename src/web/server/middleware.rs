@@ -30,8 +30,10 @@ use gaggle_base::convert::{network, to_usize};
 use gaggle_client::Place;
 use gaggle_net::tasks::Tracker;
 
-/// The most bytes in a request body: a post, with a generous margin.
-pub(crate) const BODY_MAX: usize = 64 << 10;
+/// The most bytes in a request body without long texts.
+const BODY_MAX: usize = 64 << 10;
+/// The same for a post or a profile. A form needs three bytes for each byte outside ASCII.
+pub(crate) const LONG_BODY_MAX: usize = 3 * gaggle_base::limits::LARGE_BODY_BYTES_MAX;
 /// The most bytes of response headers, some of which echo the request. A connection keeps its header buffer until it closes.
 const RESPONSE_HEADERS_MAX: usize = 16 << 10;
 /// About so many headers are added to every response of the API.
@@ -46,8 +48,13 @@ const UPLOAD_STALL: Duration = Duration::from_secs(60);
 /// How much of a rejected upload is read and discarded, so that the app gets as far as reading the error.
 const UPLOAD_DROPPED_MAX: usize = 256 << 20;
 /// The starts of the paths whose handlers read multipart bodies themselves.
-const UPLOAD_PATHS: &[&str] =
-    &["/api/gaggle/admin/pictures/", "/api/v1/media", "/api/v2/media", "/api/v1/accounts/update_credentials"];
+const UPLOAD_PATHS: &[&str] = &[
+    "/api/gaggle/admin/pictures/",
+    "/api/v1/media",
+    "/api/v2/media",
+    "/api/v1/accounts/update_credentials",
+    "/api/v1/profile",
+];
 /// The path whose body is a file.
 const IMPORT_PATH: &str = "/api/gaggle/import";
 
@@ -158,8 +165,7 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
         Exchange::on_received(&parts, None).await;
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
-    let max =
-        if parts.uri.path().ends_with("/inbox") { gaggle_federation::limits::DOCUMENT_BYTES_MAX } else { BODY_MAX };
+    let max = body_max(parts.uri.path());
     let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
     let deadline = Instant::now() + BODY_WAIT;
     let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the request body");
@@ -179,6 +185,17 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts,
         return run_to_completion(&gateway.tasks, Request::from_parts(parts, Body::from(kept)), next).await;
     }
     Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A request body can have at most {max} bytes")))
+}
+
+/// The most bytes in the body of a request for a path.
+fn body_max(path: &str) -> usize {
+    match path {
+        "/api/gaggle/admin/site" => 3 * LONG_BODY_MAX,
+        "/api/v1/accounts/update_credentials" | "/api/v1/profile" => LONG_BODY_MAX,
+        _ if path.starts_with("/api/v1/statuses") => LONG_BODY_MAX,
+        _ if path.ends_with("/inbox") => gaggle_federation::limits::DOCUMENT_BYTES_MAX,
+        _ => BODY_MAX,
+    }
 }
 
 /// Whether a request's body is a multipart form.

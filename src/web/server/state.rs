@@ -31,6 +31,7 @@ use crate::token::Token;
 use gaggle_base::capability;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
+use gaggle_client::text::TextLimit;
 use gaggle_client::v2::admin_model::SiteInfo;
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
@@ -66,6 +67,8 @@ pub struct Gateway {
     pub(crate) has_link_previews: bool,
     /// Whether the posts of spam waves are to be filtered.
     pub(crate) holds_waves: bool,
+    /// The setting `posts.max_characters`.
+    post_chars: Option<usize>,
     push_key: KeyCache,
     pub(crate) act_queues: ActQueues,
     /// The base URLs under which this gateway may be addressed.
@@ -122,6 +125,7 @@ impl Gateway {
             slot_claims: Places::new(usize::MAX, 1),
             files,
             holds_waves: settings.holds_waves,
+            post_chars: settings.post_chars,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
@@ -138,6 +142,15 @@ impl Gateway {
             site: SiteCache::default(),
             info: SiteCache::default(),
             inactive_accounts: SiteCache::default(),
+        }
+    }
+
+    /// How long a new post may be. If the cluster does not say its version in time, the primary decides later.
+    pub async fn post_limit(&self) -> TextLimit {
+        let asked = Box::pin(self.client.supports(gaggle_base::capability::LONG_TEXTS));
+        match tokio::time::timeout(Duration::from_secs(1), asked).await {
+            Ok(Ok(false)) => TextLimit::default(),
+            Ok(_) | Err(_) => TextLimit::of_site(self.post_chars),
         }
     }
 

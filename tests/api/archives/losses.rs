@@ -97,7 +97,7 @@ fn with_profile() -> Vec<u8> {
     let actor = json!({
         "id": ACTOR, "name": "Old", "summary": "<p>geese</p>", "manuallyApprovesFollowers": true, "discoverable": false,
         "attachment": [{"type": "PropertyValue", "name": "Town", "value": "Ely"},
-            {"type": "PropertyValue", "name": "Long", "value": "x".repeat(120)}],
+            {"type": "PropertyValue", "name": "Long", "value": "x".repeat(256)}],
         "icon": {"url": "a.jpg"}, "indexable": false,
     });
     let outbox = json!({"orderedItems": [{"type": "Create", "object": post}]}).to_string();

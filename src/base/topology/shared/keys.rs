@@ -89,6 +89,7 @@ pub const KEYS: &[Key] = &[
     key("backup.encrypt_to", Kind::Text, Scope::Site, None),
     key("backup.s3_credentials", Kind::Credentials, Scope::Site, None),
     key("backup.drill", Kind::Flag, Scope::Site, Some("false")),
+    key("posts.max_characters", Kind::Number, Scope::Site, Some("1000")),
     key("posts.max_age", Kind::Text, Scope::Capacity, None),
     key("posts.max_count", Kind::Number, Scope::Capacity, None),
     key("media.picture_megabytes", Kind::Number, Scope::Site, Some("16")),

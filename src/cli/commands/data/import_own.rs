@@ -20,7 +20,7 @@ use gaggle_client::v2::Attachment;
 use gaggle_client::v2::federation_model::Object;
 
 /// The bytes of a line that are read to recognise a file.
-const LINE_BYTES_MAX: usize = 64 << 10;
+const LINE_BYTES_MAX: usize = 4 * gaggle_base::limits::LARGE_ENTRY_BYTES_MAX;
 
 /// Whether a file is an archive or a CSV list, as opposed to an export. A pipe is not read.
 pub(crate) fn recognises(path: &Path) -> bool {

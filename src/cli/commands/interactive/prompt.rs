@@ -104,6 +104,7 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
         let client = session.client().clone();
         let new_id = Box::new(move || client.new_request_id());
         let mut chat = Chat::new(me, session.served_by(), context.output, place, history, new_id);
+        chat.set_limit(session.client().post_limit().await?);
         chat.set_bell(bell);
         chat.set_commands(in_session::help());
         let mut prompt = Prompt {

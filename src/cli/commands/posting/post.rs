@@ -260,7 +260,7 @@ impl Post {
         let uploads: Vec<_> = attachments.iter().map(|attachment| attachment.files.id).collect();
         let op = Operation::Post(build!(NewPost { attachments: Some(attachments), ..post }));
         let posted = post_one(session, id, op, self.ack).await;
-        if posted.as_ref().is_err_and(|failure| matches!(failure.kind, Kind::Refused(_))) {
+        if posted.as_ref().is_err_and(|failure| matches!(failure.kind, Kind::Refused(_) | Kind::Usage)) {
             // An upload that cannot be ended now expires within a day.
             join_all(uploads.into_iter().map(|upload| session.client().end_upload(upload))).await;
         }

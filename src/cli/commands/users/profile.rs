@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::escape::{escape, escape_lines};
 use crate::failure::{Failure, Kind, Retry};
-use crate::input::post_text;
+use crate::input::text_within;
 use crate::options::visibility;
 use crate::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::runner::UserCommand;
@@ -16,6 +16,7 @@ use crate::session::Session;
 use crate::session::gateway::Uploader;
 use crate::when::Reading;
 use gaggle_base::limits;
+use gaggle_client::text::TextLimit;
 use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};
 use gaggle_federation::html;
 
@@ -68,7 +69,11 @@ impl UserCommand for ShowProfile {
         let mut ops = Vec::new();
         for (setting, text) in [(Collection::DisplayName, self.display_name), (Collection::About, self.about)] {
             if let Some(text) = text {
-                let value = if text.trim().is_empty() { Value::Off } else { Value::Text(post_text(&text)?) };
+                let value = if text.trim().is_empty() {
+                    Value::Off
+                } else {
+                    Value::Text(text_within(&text, TextLimit::of_site(None))?)
+                };
                 ops.push(Operation::set_own(setting, value));
             }
         }

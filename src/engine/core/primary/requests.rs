@@ -123,6 +123,7 @@ impl Primary {
             });
         } else if let RequestBody::Query(query) = body {
             let mut request = QueryRequest::new(user, query, readers, high_watermark);
+            request.post_chars = self.settings.admission.post_chars;
             request.with_accounts = wants_accounts(terms);
             if request.query.opens_inbox() {
                 request.stable = self.stability.advance(self.store_state.hlc, &self.progress);

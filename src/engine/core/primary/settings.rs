@@ -36,6 +36,7 @@ impl PrimarySettings {
             admission: AdmissionRules {
                 registration: topology.registration,
                 cluster: topology.cluster.as_str().into(),
+                hosts: topology.hosts.len(),
                 ..AdmissionRules::default()
             },
             readers: topology.readers,

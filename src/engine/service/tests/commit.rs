@@ -153,7 +153,7 @@ fn the_longest_post_fits_in_an_entry_and_longer_entries_are_rejected() {
     };
     assert!(longest.encode().len() <= limits::ENTRY_BYTES_MAX);
     assert!(Entry::decode(&longest.encode()) == Ok(longest), "it is read as it was written");
-    let length = limits::ENTRY_BYTES_MAX + 1;
+    let length = limits::LARGE_ENTRY_BYTES_MAX + 1;
     assert_eq!(Entry::decode(&vec![0; length]), Err(EntryError::TooLong(length)));
     let batch =
         EntryBatch { origin: crate::service::testing::host::origin("b"), from: Seq(1), entries: vec![vec![0; length]] };

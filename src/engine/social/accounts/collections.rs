@@ -3,6 +3,7 @@
 use super::profile;
 use crate::social::declaration::prelude::*;
 use crate::social::records::checks::{check_count, check_text, new_value};
+use crate::social::tables::policy::long;
 use gaggle_protocol::model::text;
 use gaggle_protocol::model::users::account::ProfileExtras;
 use gaggle_protocol::model::users::personal::{Note, ReadingPreferences};
@@ -23,8 +24,14 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::ReadingLanguages, Own, Text(1_000), Owner(ANY), Private).verb("set", "set"),
     declare(Collection::Avatar, Own, Media, Owner(ANY), Public).verb("set a picture for", "set a picture for"),
     declare(Collection::Header, Own, Media, Owner(ANY), Public).verb("set a header for", "set a header for"),
-    declare(Collection::ProfileExtras, Own, large::<ProfileExtras>(), Owner(ANY), Private)
-        .verb("describe", "described"),
+    declare(
+        Collection::ProfileExtras,
+        Own,
+        long::<ProfileExtras, { limits::PROFILE_EXTRAS_BYTES_MAX }>(),
+        Owner(ANY),
+        Private,
+    )
+    .verb("describe", "described"),
     declare(Collection::FeaturedTag, Tag, Toggle, Owner(FEW), Public)
         .verb("feature", "featured")
         .admission(|cx, record| check_count(cx, record, "featured hashtags", limits::FEATURED_TAGS_MAX)),
@@ -42,11 +49,14 @@ fn admit_display_name(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     profile::check_display_name(cx, name.as_str())
 }
 
-fn admit_bio(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
+fn admit_bio(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if let Value::Text(bio) = &record.value
         && bio.is_long()
     {
-        text::check_length(bio.as_str(), "").map_err(|error| bad_request(error.to_string()))?;
+        text::TextLimit::of_site(None)
+            .at_version(cx.version)
+            .check(bio.as_str(), "")
+            .map_err(|error| bad_request(error.to_string()))?;
     }
     Ok(())
 }

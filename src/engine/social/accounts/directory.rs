@@ -27,16 +27,9 @@ use gaggle_protocol::model::text::{fold, has_word, stored_fold, tag_key, terms};
 pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryResponse {
     let view = viewer.view;
     let (folded, after) = (fold(text), after.to_ascii_lowercase());
-    let words: Vec<&str> = folded.split_whitespace().take(limits::SEARCH_WORDS_MAX).collect();
-    let is_meant = |name: &str, user| {
-        let mut missing = words.iter().filter(|word| !has_word(name, word)).peekable();
-        missing.peek().is_none() || {
-            let shown = fold(&view.text(user, Collection::DisplayName));
-            missing.all(|word| has_word(&shown, word))
-        }
-    };
     let mut found: Vec<(String, UserId)> = Vec::new();
-    for (name, user) in candidates(view.rows, text, &after).filter(|(name, user)| is_meant(name, *user)) {
+    for (name, user) in candidates(view.rows, text, &after).filter(|(name, user)| is_meant(view, &folded, name, *user))
+    {
         // All who claim the last name belong to the page.
         if found.len() >= limits::ANSWER_PEOPLE_MAX && found.last().is_some_and(|(last, _)| *last != name) {
             break;
@@ -45,6 +38,34 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
     }
     let next = found.last().filter(|_| found.len() >= limits::ANSWER_PEOPLE_MAX).map(|(name, _)| name.clone());
     QueryResponse::new_profiles(found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(), next)
+}
+
+/// The first page of [`search`] among the accounts that the viewer follows.
+pub(crate) fn search_followed(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
+    let view = viewer.view;
+    let folded = fold(text);
+    let follows = Follows::new(view);
+    let mut found = BTreeSet::new();
+    for (user, _) in view.accounts_on(viewer.user, Collection::Follow) {
+        if let Some(name) = names::registration(view.rows, user).map(|(_, row)| row.registered.name.folded())
+            && is_meant(view, &folded, &name, user)
+            && follows.is_following(viewer.user, user)
+        {
+            found.insert((name, user));
+        }
+    }
+    let profiles = found.into_iter().filter_map(|(_, user)| profile::read(viewer, user));
+    QueryResponse::new_profiles(profiles.take(limits::ANSWER_PEOPLE_MAX).collect(), None)
+}
+
+/// Whether each word of a folded text starts a word in an account's name or display name.
+fn is_meant(view: View<'_>, folded: &str, name: &str, user: UserId) -> bool {
+    let words = folded.split_whitespace().take(limits::SEARCH_WORDS_MAX);
+    let mut missing = words.filter(|word| !has_word(name, word)).peekable();
+    missing.peek().is_none() || {
+        let shown = fold(&view.text(user, Collection::DisplayName));
+        missing.all(|word| has_word(&shown, word))
+    }
 }
 
 /// The accounts after a name that may match all words, each with its lowercase name and sorted by it.

@@ -1,7 +1,8 @@
-//! Keeps a response within a frame, however long its remote posts and profiles are (P9).
+//! Keeps a response within a frame, however long its posts and profiles are (P9).
 //!
 //! Timelines and streams end a page by its bytes. Other lists have a fixed number of items, so a few long posts from one
-//! server could make a user's notifications unreadable. Their longest items lose their HTML, and show their plain text.
+//! server could make a user's notifications unreadable. Their longest items are shortened: a remote post loses its
+//! HTML and shows its plain text, and a local one shows its marked start.
 
 use std::cmp::Reverse;
 
@@ -11,12 +12,18 @@ use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, Modera
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::users::account::Profile;
+use gaggle_protocol::model::users::account::ProfileExtras;
 use gaggle_protocol::unknown_variant;
 
-/// What another server has written.
+/// The bytes that a shortened text keeps.
+const SHORT_BYTES: usize = 1_000;
+
+/// What can be long.
 pub(crate) enum Part<'a> {
     Post(&'a mut RemoteContent),
     Profile(&'a mut RemoteProfile),
+    Text(&'a mut String),
+    Extras(&'a mut ProfileExtras),
 }
 
 impl Part<'_> {
@@ -24,6 +31,8 @@ impl Part<'_> {
         match self {
             Self::Post(content) => tagged::encode(&**content).len(),
             Self::Profile(profile) => tagged::encode(&**profile).len(),
+            Self::Text(text) => text.len(),
+            Self::Extras(extras) => tagged::encode(&**extras).len(),
         }
     }
 
@@ -39,17 +48,22 @@ impl Part<'_> {
                 profile.migration = Migration::default();
                 profile.details = None;
             }
+            Self::Text(text) => {
+                text.truncate(text.floor_char_boundary(SHORT_BYTES));
+                text.push_str(" […]");
+            }
+            Self::Extras(extras) => **extras = ProfileExtras::default(),
         }
     }
 }
 
-/// A response, or an item of one, that may have remote posts or profiles.
-pub(crate) trait HasRemote {
+/// A response, or an item of one, that may have posts or profiles.
+pub(crate) trait HasTexts {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>);
 }
 
-/// The response with its longest remote parts shortened, until the others fit.
-pub(crate) fn fit<T: HasRemote>(mut response: T) -> T {
+/// The response with its longest parts shortened, until the others fit.
+pub(crate) fn fit<T: HasTexts>(mut response: T) -> T {
     let mut parts = Vec::new();
     response.collect(&mut parts);
     let mut parts = Vec::from_iter(parts.into_iter().map(|part| (part.bytes(), part)));
@@ -64,33 +78,49 @@ pub(crate) fn fit<T: HasRemote>(mut response: T) -> T {
     response
 }
 
-fn each<'a, T: HasRemote + 'a>(items: impl IntoIterator<Item = &'a mut T>, parts: &mut Vec<Part<'a>>) {
+fn each<'a, T: HasTexts + 'a>(items: impl IntoIterator<Item = &'a mut T>, parts: &mut Vec<Part<'a>>) {
     items.into_iter().for_each(|item| item.collect(parts));
 }
 
-impl HasRemote for PostView {
+impl HasTexts for String {
+    fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
+        parts.extend((self.len() > SHORT_BYTES).then_some(Part::Text(self)));
+    }
+}
+
+impl HasTexts for PostView {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         let details = &mut self.details;
+        let descriptions = details.attachments.iter_mut().flatten().flat_map(|one| &mut one.description);
+        let texts = Vec::from_iter(descriptions.chain([&mut self.text]));
+        if texts.iter().map(|text| text.len()).sum::<usize>() > limits::POST_BYTES_MAX {
+            each(texts, parts);
+        }
         parts.extend(details.federated.as_mut().and_then(|one| one.remote.as_mut()).map(Part::Post));
         each(details.quote.as_mut().and_then(|quote| quote.post.as_deref_mut()), parts);
     }
 }
 
-impl HasRemote for Profile {
+impl HasTexts for Profile {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         parts.extend(self.remote.as_deref_mut().map(Part::Profile));
+        parts.extend(
+            self.extras.as_deref_mut().map(Part::Extras).filter(|part| part.bytes() > limits::LARGE_RECORD_BYTES_MAX),
+        );
+        parts.extend((self.about.len() > limits::TEXT_BYTES_MAX).then_some(Part::Text(&mut self.about)));
         each(self.moved.as_deref_mut(), parts);
     }
 }
 
-impl HasRemote for QueryResponse {
+impl HasTexts for QueryResponse {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         match self {
             Self::Profiles { profiles, .. } => each(profiles, parts),
             Self::Notifications { found, .. } => each(found.iter_mut().flat_map(|one| &mut one.post), parts),
             Self::Conversations { found, .. } => each(found.iter_mut().map(|one| &mut one.last), parts),
             Self::DatedProfiles(found) => each(found.iter_mut().map(|(_, profile)| profile), parts),
-            Self::Posts { .. } | Self::Suggestions(_) | Self::Devices(_) | Self::Exported { .. } => {}
+            Self::Suggestions(found) => each(found.iter_mut().map(|(_, profile)| profile), parts),
+            Self::Posts { .. } | Self::Devices(_) | Self::Exported { .. } => {}
             Self::WhoAmI { .. } | Self::Names { .. } | Self::Relationships(_) | Self::Totals { .. } => {}
             Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
             Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
@@ -99,25 +129,25 @@ impl HasRemote for QueryResponse {
     }
 }
 
-impl<T: HasRemote> HasRemote for Listing<T> {
+impl<T: HasTexts> HasTexts for Listing<T> {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         each(self.found.iter_mut().map(|(_, item)| item), parts);
     }
 }
 
-impl HasRemote for AccountView {
+impl HasTexts for AccountView {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         self.profile.collect(parts);
     }
 }
 
-impl HasRemote for ModeratedPost {
+impl HasTexts for ModeratedPost {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         self.post.collect(parts);
     }
 }
 
-impl HasRemote for ReportView {
+impl HasTexts for ReportView {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         each([&mut self.reporter, &mut self.target], parts);
         each(&mut self.posts, parts);

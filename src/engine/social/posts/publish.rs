@@ -21,7 +21,6 @@ use crate::social::uploads;
 use crate::social::viewer::{Viewer, consent, unknown_post};
 use gaggle_base::build;
 use gaggle_base::capability;
-use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::limits;
@@ -29,7 +28,7 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::app::PostApp;
 use gaggle_protocol::model::posts::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::Scope;
@@ -63,7 +62,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     post.extension.created = request.created;
     post.extension.federated = federated::of_new(cx, request)?;
     post.extension.syntax = syntax(cx, &post);
-    check_text(cx, &post)?;
+    check_text(cx, &post, cx.text_limit())?;
     post.check(cx.user).map_err(bad_request)?;
     if cx.is_remote() {
         // The post exists on its server in any case, and its text links to what it quotes.
@@ -77,11 +76,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         check_embeds(cx, request, visibility)?;
     }
     check_leaves_site(cx, &post)?;
-    if let Some(app) = &request.app
-        && convert::encode(&Payload::Post(post.clone())).len() + app.content_bytes() < limits::POST_BYTES_MAX
-    {
-        post.extension.app = Some(app.clone());
-    }
+    post.extension.app = request.app.as_ref().map(|app| Box::new(PostApp::new(&app.name, app.website.as_deref())));
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
 }
@@ -252,10 +247,12 @@ pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
 }
 
 /// Rejects a text that is too long, or has more mentions and hashtags than are indexed: the last ones would have no effect.
-pub(super) fn check_text(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
-    // Released clients may post 1,000 code points, however short their links are.
-    if post.is_long() {
-        text::check_length(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
+pub(super) fn check_text(cx: Context<'_>, post: &Post, limit: text::TextLimit) -> Result<(), Refusal> {
+    limit.check(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
+    if cx.version < capability::LONG_TEXTS && !cx.is_import() && post.is_large() {
+        return Err(bad_request(
+            "the text and the descriptions of the attachments are too long together until all hosts are upgraded: shorten one of them",
+        ));
     }
     let max = limits::POST_TOPICS_MAX;
     if !cx.is_import() && !cx.is_remote() && posts::named(post).nth(max).is_some() {

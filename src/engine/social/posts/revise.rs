@@ -19,11 +19,14 @@ use crate::social::uploads;
 use crate::social::viewer::unknown_post;
 use gaggle_base::build;
 use gaggle_base::capability;
+use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
+use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::text::start_of_long;
 
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {
@@ -73,6 +76,10 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     let requested = change.federated.as_deref();
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
     let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
+    let sees_only_start = change.sees_only_start.is_some() || cx.scope == Scope::Unrestricted;
+    if sees_only_start && !change.is_delete() && !cx.is_import() && start_of_long(before.text.as_str(), "").is_some() {
+        return Err(bad_request("this client gets only the start of a long post, and would cut it: upgrade it"));
+    }
     let (mut change, is_upgraded) = (change.requested(), cx.version >= capability::TEXT_SYNTAX);
     if change.is_delete() {
         (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
@@ -104,7 +111,8 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
         return Err(Refusal::new(ErrorCode::IdReused, message));
     }
     let edits = row.revisions.len();
-    if edits >= limits::POST_EDITS_MAX {
+    let bytes = convert::encode(&(&row.revisions, change)).len();
+    if edits >= limits::POST_EDITS_MAX || bytes > limits::EDIT_HISTORY_BYTES_MAX / cx.rules.hosts.max(1) {
         return Err(bad_request(format!(
             "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
         )));
@@ -114,7 +122,7 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
 
 /// Rejects the result of an edit.
 fn check_edit(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
-    publish::check_text(cx, after)?;
+    publish::check_text(cx, after, cx.text_limit().for_edit_of(before.text.as_str(), before.warning()))?;
     after.check(cx.user).map_err(bad_request)?;
     let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
     added.try_for_each(|files| uploads::check_attachable(cx, files))?;

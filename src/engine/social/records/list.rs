@@ -12,8 +12,6 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 /// The keys that one page covers, including deleted ones.
 const PAGE_KEYS: usize = 128;
 
-const _: () = assert!(PAGE_KEYS * gaggle_base::limits::LARGE_RECORD_BYTES_MAX < gaggle_base::limits::ANSWER_BYTES_MAX);
-
 /// All of them, by ascending key.
 pub(crate) fn all(view: View<'_>, owner: UserId, collection: Collection) -> impl Iterator<Item = Item> {
     keys(view, owner, collection, None).filter_map(move |key| item(view, owner, collection, key))
@@ -26,9 +24,19 @@ pub(super) fn after(
     collection: Collection,
     after: Option<&RecordKey>,
 ) -> (Vec<Item>, Option<RecordKey>) {
-    let keys: Vec<RecordKey> = keys(view, owner, collection, after.cloned()).take(PAGE_KEYS).collect();
-    let next = keys.get(PAGE_KEYS - 1).cloned();
-    (keys.into_iter().filter_map(|key| item(view, owner, collection, key)).collect(), next)
+    let mut found = Vec::new();
+    let mut bytes = 0;
+    for (count, key) in (1..).zip(keys(view, owner, collection, after.cloned())) {
+        let next = item(view, owner, collection, key.clone());
+        if let Some((.., Value::Typed(value))) = &next {
+            bytes += value.len();
+        }
+        found.extend(next);
+        if count == PAGE_KEYS || bytes >= gaggle_base::limits::ANSWER_BYTES_MAX {
+            return (found, Some(key));
+        }
+    }
+    (found, None)
 }
 
 /// [`after`] as a response.

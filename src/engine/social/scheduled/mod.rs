@@ -6,7 +6,9 @@ use std::time::Duration;
 use crate::social::declaration::prelude::*;
 use crate::social::posts::publish;
 use crate::social::tables::jobs;
+use crate::social::tables::policy::long;
 use crate::social::withdrawal::Generations;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::KeyHash;
 use gaggle_base::time::micros;
@@ -14,10 +16,16 @@ use gaggle_protocol::model::job::{ScheduledPost, scheduled_key};
 use gaggle_protocol::model::posts::post::Visibility;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::ScheduledPost, Id, large::<ScheduledPost>(), Owner(ANY), Private)
-        .verb("schedule", "scheduled")
-        .flags(&[Erased])
-        .admission(check_record),
+    declare(
+        Collection::ScheduledPost,
+        Id,
+        long::<ScheduledPost, { limits::LARGE_BODY_BYTES_MAX }>(),
+        Owner(ANY),
+        Private,
+    )
+    .verb("schedule", "scheduled")
+    .flags(&[Erased])
+    .admission(check_record),
     declare(Collection::ScheduledMedia, Id, Media, Owner(ANY), Private).verb("schedule", "scheduled"),
 ];
 
@@ -58,11 +66,20 @@ fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     }
     let Value::Typed(bytes) = value else { return Ok(()) };
     if let Some(ScheduledPost { post, .. }) = value.get() {
+        // A post that is only moved may be from before a lower limit.
+        let stored = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>();
+        if stored.is_none_or(|stored| stored.post != post) {
+            let warning = post.presentation.as_ref().and_then(|options| options.warning.as_ref());
+            let checked = cx.text_limit().check(post.text.as_str(), warning.map_or("", |text| text.as_str()));
+            checked.map_err(|error| bad_request(error.to_string()))?;
+        }
         // A gateway leaves the visibility open only for a reply to a restricted post.
         publish::check_embeds(cx, &post, post.visibility.unwrap_or(Visibility::Private))?;
     }
+    let space =
+        if cx.version < capability::LONG_TEXTS { limits::LARGE_RECORD_BYTES_MAX } else { limits::LARGE_BODY_BYTES_MAX };
     // A failure and a timestamp may be added later.
-    if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > limits::LARGE_RECORD_BYTES_MAX {
+    if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > space {
         return Err(bad_request("this post is too long to be scheduled: shorten it"));
     }
     let (pending, max) = (jobs::live_keys(cx.rows, cx.user, Collection::ScheduledPost), limits::SCHEDULED_POSTS_MAX);

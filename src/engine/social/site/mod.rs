@@ -3,6 +3,7 @@
 use std::iter::successors;
 
 use crate::social::declaration::prelude::*;
+use crate::social::tables::policy::long;
 use crate::social::tables::view::View;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::MediaFiles;
@@ -13,13 +14,24 @@ use gaggle_protocol::model::users::admin;
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::SiteIcon, Own, Media, Operators, Public).verb("set an icon for", "set an icon for"),
     declare(Collection::Emoji, Tag, Media, Operators, Public).verb("add", "added").admission(check_emoji),
-    declare(Collection::SiteSetting, Tag, typed::<admin::Text>(), Operators, Private).verb("set", "set"),
+    declare(Collection::SiteSetting, Tag, long::<admin::Text, { limits::LARGE_BODY_BYTES_MAX }>(), Operators, Private)
+        .verb("set", "set")
+        .admission(check_setting),
 ];
 
 /// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.
 pub(crate) fn read(view: View<'_>) -> SitePictures {
     let icon = files(view, Collection::SiteIcon, &RecordKey::Own);
     SitePictures { icon, emoji: emoji(view).take(limits::EMOJI_MAX).collect() }
+}
+
+/// Only the site's documents may be long, because one response holds all settings.
+fn check_setting(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let (RecordKey::Tag(name), Value::Typed(bytes)) = (&record.key, &record.value) else { return Ok(()) };
+    if bytes.len() > limits::RECORD_BYTES_MAX && !admin::DOCUMENTS.contains(&name.as_str()) {
+        return Err(bad_request(format!("{name} can have at most {} bytes", limits::SITE_TEXT_BYTES_MAX)));
+    }
+    Ok(())
 }
 
 /// The admission of a new or changed emoji.

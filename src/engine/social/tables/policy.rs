@@ -65,6 +65,11 @@ pub(crate) const fn large<T: Encode<()> + for<'a> Decode<'a, ()>>() -> ValueType
     ValueType::Typed(|bytes| bytes.len() <= limits::LARGE_RECORD_BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
 }
 
+/// The value type `T`, which may hold long texts. `Record::since` must say from which size it needs cluster version 16.
+pub(crate) const fn long<T: Encode<()> + for<'a> Decode<'a, ()>, const BYTES_MAX: usize>() -> ValueType {
+    ValueType::Typed(|bytes| bytes.len() <= BYTES_MAX && tagged::decode_exact::<T>(bytes).is_ok())
+}
+
 /// Who may write the records of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Writers {

@@ -141,6 +141,7 @@ impl payload::Payload for Payload {
         match self {
             Self::Register(register) if is_remote_key(&register.key) => capability::FEDERATION,
             Self::Register(_) => 0,
+            Self::Post(post) if post.is_large() => capability::LONG_TEXTS,
             Self::Post(post) => post.extension.since(),
             Self::Record(Record { collection: Collection::Cutoff, .. })
                 if matches!(self.cutoff_scope(), Some(Scope::Entries(_))) =>

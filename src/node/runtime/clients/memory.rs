@@ -25,7 +25,7 @@ pub(in crate::runtime) async fn accept_all(shared: Arc<Shared>, mut connections:
 
 async fn serve(shared: Arc<Shared>, MemoryConnection { key, requests, mut streams }: MemoryConnection) -> Option<()> {
     let (receive, send) = split(requests);
-    let mut reader = FrameReader::with_max(receive, limits::CLIENT_FRAME_BYTES_MAX);
+    let mut reader = FrameReader::with_max(receive, limits::REQUEST_FRAME_BYTES_MAX);
     let ClientFrame::Hello { versions } = reader.read().await.ok()?? else { return None };
     let version = shared.hello.versions.common(versions)?;
     let (frames, writer) = FrameWriter::new(send, limits::CLIENT_FRAMES_WAITING_MAX);

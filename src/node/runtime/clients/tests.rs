@@ -100,10 +100,10 @@ async fn a_client_frame_over_the_limit_closes_the_connection_with_a_reason() {
     let [mut end, _other] = pair();
     let mut caller = Caller::new(&end).await;
     let (client, _frames) = opened(&mut end).await;
-    caller.say(&request_of(limits::CLIENT_FRAME_BYTES_MAX)).await;
+    caller.say(&request_of(limits::REQUEST_FRAME_BYTES_MAX)).await;
     assert!(matches!(soon(end.client_events.recv()).await, Some(Event::Request { client: of, .. }) if of == client));
-    caller.say(&request_of(limits::CLIENT_FRAME_BYTES_MAX + 1)).await;
-    let reason = "a frame of 98305 bytes is over the limit of 98304".to_owned();
+    caller.say(&request_of(limits::REQUEST_FRAME_BYTES_MAX + 1)).await;
+    let reason = "a frame of 180225 bytes is over the limit of 180224".to_owned();
     assert_eq!(soon(caller.link.closed()).await, CloseReason::Peer { code: Some(CloseCode::BadFrame), reason });
     let closed = soon(end.client_events.recv()).await;
     assert!(matches!(closed, Some(Event::Input(Input::ClientClosed { client: of })) if of == client), "{closed:?}");

@@ -83,15 +83,22 @@ impl Attachment {
         512 + self.description.as_ref().map_or(0, String::len)
     }
 
+    /// Whether its alt text is too long for a process before version 16.
+    pub(crate) fn is_large(&self) -> bool {
+        self.description
+            .as_ref()
+            .is_some_and(|text| text.chars().count() > 1_000 || tagged::encode(self).len() > limits::RECORD_BYTES_MAX)
+    }
+
     /// Rejects invalid metadata.
     #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         self.files.check()?;
         let description = self.description.as_deref().unwrap_or_default();
         if description.chars().count() > limits::DESCRIPTION_CHARS_MAX
-            || tagged::encode(self).len() > limits::RECORD_BYTES_MAX
+            || tagged::encode(self).len() > limits::ATTACHMENT_BYTES_MAX
         {
-            return Err("the description of an attachment is too long");
+            return Err("the description of an attachment is too long: the limit is 1,500 characters");
         }
         let is_blurhash = |text: &String| {
             text.len() <= BLURHASH_BYTES_MAX
@@ -104,8 +111,8 @@ impl Attachment {
     }
 }
 
-/// Rejects attachments that cannot be in one post, whose other variable parts take `other_bytes`.
-pub(crate) fn check_all(attachments: &[Attachment], other_bytes: usize) -> Result<(), &'static str> {
+/// Rejects attachments that cannot be in one post.
+pub(crate) fn check_all(attachments: &[Attachment]) -> Result<(), &'static str> {
     if attachments.len() > limits::POST_ATTACHMENTS_MAX {
         return Err("a post can have at most 4 attachments");
     }
@@ -121,8 +128,11 @@ pub(crate) fn check_all(attachments: &[Attachment], other_bytes: usize) -> Resul
             return Err("a file is attached twice");
         }
     }
-    match tagged::encode(&attachments).len() + other_bytes <= limits::POST_BYTES_MAX {
-        true => Ok(()),
-        false => Err("the text and the descriptions of the attachments are too long together: shorten one of them"),
-    }
+    Ok(())
+}
+
+/// Whether a process before version 16 rejects these attachments, in a post whose other variable parts take `other_bytes`.
+pub(crate) fn are_large(attachments: &[Attachment], other_bytes: usize) -> bool {
+    attachments.iter().any(Attachment::is_large)
+        || tagged::encode(&attachments).len() + other_bytes > limits::POST_BYTES_MAX
 }

@@ -19,12 +19,13 @@ pub struct SitePictures {
     pub emoji: BTreeMap<String, MediaFiles>,
 }
 
-/// Parses the name of an emoji, with or without its colons, into the key of its record.
+/// Parses the name of an emoji, with or without its colons, into the key of its record. Case is ignored.
 ///
 /// Apps match only ASCII. A name needs a letter, so that a time such as 12:30:45 never contains an emoji.
 pub fn shortcode(text: &str) -> Result<Hashtag, &'static str> {
     let name = text.strip_prefix(':').and_then(|rest| rest.strip_suffix(':')).unwrap_or(text);
-    name.parse()
+    name.to_ascii_lowercase()
+        .parse()
         .ok()
         .filter(|_| name.is_ascii() && (2..=32).contains(&name.len()))
         .ok_or("the name of an emoji has 2 to 32 of the characters a-z, 0-9 and _, including a letter")

@@ -242,22 +242,17 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if self.app.is_some() {
-            return limits::VERSION_16;
-        }
-        if let Some(federated) = &self.federated {
-            return federated.since();
-        }
-        if self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some()) {
-            return limits::VERSION_10;
-        }
-        if self.created.is_some() || self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some() {
-            return limits::VERSION_7;
-        }
-        if self.attachments.is_some() || self.syntax.is_some() {
-            return limits::VERSION_6;
-        }
-        if self.is_empty() { 0 } else { AUDIENCES_SINCE }
+        let has_exclusions = self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some());
+        let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
+        let versions = [
+            self.app.is_some().then_some(limits::VERSION_16),
+            self.federated.as_deref().map(Federated::since),
+            has_exclusions.then_some(limits::VERSION_10),
+            (has_embeds || self.created.is_some()).then_some(limits::VERSION_7),
+            (self.attachments.is_some() || self.syntax.is_some()).then_some(limits::VERSION_6),
+            (!self.is_empty()).then_some(AUDIENCES_SINCE),
+        ];
+        versions.into_iter().flatten().max().unwrap_or(0)
     }
 }
 
@@ -299,16 +294,24 @@ impl Post {
         if self.is_long() {
             check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
         }
-        let audience = self.extension.audience.as_ref();
-        let PostExtension { attachments, poll, quote, .. } = &self.extension;
+        let PostExtension { attachments, poll, audience, .. } = &self.extension;
         poll.as_deref().map_or(Ok(()), Poll::check)?;
-        if attachments.is_some() || poll.is_some() {
-            let recipients = audience.map_or(0, |audience| audience.recipients.len()) * (size_of::<UserId>() + 1);
-            let added = poll.as_deref().map_or(0, Poll::content_bytes) + quote.as_ref().map_or(0, |id| id.key().len());
-            let bytes = text_bytes(&self.text, self.presentation.as_deref()) + recipients + added;
-            attachment::check_all(attachments.as_deref().unwrap_or_default(), bytes)?;
+        attachment::check_all(attachments.as_deref().unwrap_or_default())?;
+        audience.as_ref().map_or(Ok(()), |audience| audience.check(author))
+    }
+
+    /// Whether a process before version 16 rejects it for its size.
+    #[doc(hidden)]
+    pub fn is_large(&self) -> bool {
+        let PostExtension { attachments, poll, quote, audience, .. } = &self.extension;
+        let texts = text_bytes(&self.text, self.presentation.as_deref());
+        if texts > limits::TEXT_BYTES_MAX {
+            return true;
         }
-        audience.map_or(Ok(()), |audience| audience.check(author))
+        let recipients = audience.as_ref().map_or(0, |audience| audience.recipients.len()) * (size_of::<UserId>() + 1);
+        let embeds = poll.as_deref().map_or(0, Poll::content_bytes) + quote.as_ref().map_or(0, |id| id.key().len());
+        (attachments.is_some() || poll.is_some())
+            && attachment::are_large(attachments.as_deref().unwrap_or_default(), texts + recipients + embeds)
     }
 
     /// The files of all versions of the post. It holds them until it is deleted.
@@ -364,7 +367,7 @@ fn check_long(
 ) -> Result<(), &'static str> {
     // Version 1 clients decode the warning as a `PostText`.
     let has_long_warning = presentation.and_then(|options| options.warning.as_ref()).is_some_and(PostText::is_long);
-    let fits = syntax.is_some() && !has_long_warning && text_bytes(text, presentation) <= limits::TEXT_BYTES_MAX;
+    let fits = syntax.is_some() && !has_long_warning && text_bytes(text, presentation) <= limits::LONG_TEXT_BYTES_MAX;
     if fits { Ok(()) } else { Err("the text and its warning are too long together") }
 }
 
@@ -408,6 +411,10 @@ pub struct Change {
     #[n(3)]
     #[doc(hidden)]
     pub redraft: Option<MediaId>,
+    /// Set by the server if the client gets only the start of a long post. No entry has this field.
+    #[n(4)]
+    #[doc(hidden)]
+    pub sees_only_start: Option<bool>,
     /// The rules by which the new text is parsed. Admission sets this field and the following ones.
     #[n(20)]
     #[doc(hidden)]
@@ -452,6 +459,7 @@ impl Change {
     pub fn requested(&self) -> Self {
         Self {
             redraft: None,
+            sees_only_start: None,
             syntax: None,
             notifies: None,
             parent: None,
@@ -476,6 +484,9 @@ impl Change {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.is_large() {
+            return limits::VERSION_16;
+        }
         if self.is_late_parent() {
             return limits::VERSION_14;
         }
@@ -498,6 +509,9 @@ impl Change {
         if notified > limits::POST_TOPICS_MAX {
             return Err("an edit with too many mentions");
         }
+        if self.presentation.as_ref().and_then(|options| options.warning.as_ref()).is_some_and(PostText::is_large) {
+            return Err("the content warning is too long");
+        }
         // The first release accepted an edit whose text and warning were each within the limit.
         if let Some(text) = self.text.as_ref().filter(|text| text.is_long() || self.syntax.is_some()) {
             check_long(text, self.presentation.as_deref(), self.syntax)?;
@@ -505,12 +519,23 @@ impl Change {
         if self.attachments.is_none() && self.poll.is_none() {
             return Ok(());
         }
-        let text = self.text.as_ref().ok_or("a delete cannot have attachments or a poll")?;
+        self.text.as_ref().ok_or("a delete cannot have attachments or a poll")?;
         let poll = self.poll.as_deref().filter(|poll| !poll.options.is_empty());
         poll.map_or(Ok(()), Poll::check)?;
-        let added = notified * (size_of::<UserId>() + 1) + poll.map_or(0, Poll::content_bytes);
-        let attachments = self.attachments.as_deref().unwrap_or_default();
-        attachment::check_all(attachments, text_bytes(text, self.presentation.as_deref()) + added)
+        attachment::check_all(self.attachments.as_deref().unwrap_or_default())
+    }
+
+    /// Whether a process before version 16 rejects it for its size.
+    fn is_large(&self) -> bool {
+        let Some(text) = &self.text else { return false };
+        let texts = text_bytes(text, self.presentation.as_deref());
+        if texts > limits::TEXT_BYTES_MAX && (text.is_long() || self.syntax.is_some()) {
+            return true;
+        }
+        let notified = self.notifies.as_ref().map_or(0, Vec::len) * (size_of::<UserId>() + 1);
+        let poll = self.poll.as_deref().filter(|poll| !poll.options.is_empty()).map_or(0, Poll::content_bytes);
+        (self.attachments.is_some() || self.poll.is_some())
+            && attachment::are_large(self.attachments.as_deref().unwrap_or_default(), texts + notified + poll)
     }
 }
 
@@ -535,6 +560,8 @@ struct ReadableChange {
     poll: Option<Box<Poll>>,
     #[serde(skip)]
     redraft: Option<MediaId>,
+    #[serde(skip)]
+    sees_only_start: Option<bool>,
     #[serde(skip)]
     syntax: Option<Syntax>,
     #[serde(skip)]

@@ -44,7 +44,10 @@ impl Query {
             Self::Personal(query) => {
                 matches!(
                     query,
-                    PersonalQuery::ListMembers(_) | PersonalQuery::FilteredNotifications | PersonalQuery::DeletedBy(_)
+                    PersonalQuery::FollowedMatches(_)
+                        | PersonalQuery::ListMembers(_)
+                        | PersonalQuery::FilteredNotifications
+                        | PersonalQuery::DeletedBy(_)
                 )
             }
             Self::FollowedTagsByTime(_) | Self::AppToken(_) => false,

@@ -17,6 +17,7 @@ use crate::model::posts::preview::LinkPreview;
 use crate::model::posts::quote::{QuotePolicy, QuoteState};
 use crate::model::record::{RecordKey, Value};
 use crate::model::remote::{FederatedView, RemoteContent};
+use crate::model::text::start_of_long;
 use crate::model::text::{NO_TEXT, Part, Syntax};
 use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
@@ -263,6 +264,16 @@ impl PostView {
     /// What may be shown before the reader expands it: the content warning, or else the text.
     pub fn headline(&self) -> &str {
         self.warning().unwrap_or(&self.text)
+    }
+
+    /// Replaces a long text, also that of a quoted post, with its marked start.
+    pub(crate) fn keep_start(&mut self) {
+        if let Some(start) = start_of_long(&self.text, self.warning().unwrap_or_default()) {
+            self.text = start;
+        }
+        if let Some(quoted) = self.details.quote.as_mut().and_then(|quote| quote.post.as_mut()) {
+            quoted.keep_start();
+        }
     }
 
     /// The most bytes that it adds to a post that quotes it.

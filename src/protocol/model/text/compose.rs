@@ -23,23 +23,118 @@ pub enum TextError {
     )]
     TooLarge(usize),
     /// The warning has more than 1,000 code points, which older clients cannot decode.
-    #[error("The content warning is too long")]
+    #[error("The content warning is too long: the limit is 1,000 characters")]
     WarningTooLong,
     /// There is a control character other than a line break.
     #[error("Text contains a control character")]
     ControlCharacter,
+    /// The text and its warning have this [length](length()), and the site has this limit instead of the default.
+    #[error("Text is {} characters too long: the limit is {} characters", .0.saturating_sub(*.1), .1)]
+    OverLimit(usize, usize),
+    /// The text and its warning have this many bytes, and the site allows that many.
+    #[error("Text has {0} bytes: the limit is {1} bytes, with links and emoji at their full size")]
+    OverSize(usize, usize),
 }
 
-/// Rejects a text and content warning that are too long together.
-pub fn check_length(text: &str, warning: &str) -> Result<(), TextError> {
-    let bytes = text.len() + warning.len();
-    if bytes > limits::TEXT_BYTES_MAX {
-        return Err(TextError::TooLarge(bytes));
+/// How long the text and the content warning of a post may be together. A site sets that with `posts.max_characters`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+#[cbor(map)]
+#[non_exhaustive]
+pub struct TextLimit {
+    /// The highest [length](length()).
+    #[n(0)]
+    pub chars: usize,
+    /// The most bytes.
+    #[n(1)]
+    pub bytes: usize,
+}
+
+/// The limit that every site allows, also before cluster version 16.
+impl Default for TextLimit {
+    fn default() -> Self {
+        Self { chars: limits::POST_CHARS_MAX, bytes: limits::TEXT_BYTES_MAX }
     }
-    let length = length(text) + graphemes(warning);
-    // The first release counted code points, which are fewer if the links are short.
-    let code_points = text.chars().count() + warning.chars().count();
-    if length.min(code_points) > limits::POST_CHARS_MAX { Err(TextError::TooLong(length)) } else { Ok(()) }
+}
+
+impl TextLimit {
+    /// Whatever an entry can hold. It leaves the count of characters to the primary.
+    #[doc(hidden)]
+    pub const STORABLE: Self = Self { chars: usize::MAX, bytes: limits::LONG_TEXT_BYTES_MAX };
+
+    /// The limit under a value of `posts.max_characters`.
+    #[doc(hidden)]
+    pub fn of_site(chars: Option<usize>) -> Self {
+        let chars = chars.unwrap_or(limits::POST_CHARS_MAX);
+        let bytes = (chars * limits::BYTES_PER_CHAR_MAX).min(limits::LONG_TEXT_BYTES_MAX);
+        Self { chars, bytes }
+    }
+
+    /// What a cluster of this version allows of it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at_version(self, version: u16) -> Self {
+        if version >= gaggle_base::capability::LONG_TEXTS { self } else { Self::default() }
+    }
+
+    /// The limit for an edit of this post. One that was written under a higher setting keeps all the space that a site
+    /// can give, so that adding a missing word never fails.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_edit_of(self, text: &str, warning: &str) -> Self {
+        let is_older = self != Self::default() && self.check(text, warning).is_err();
+        if is_older { Self::of_site(Some(limits::LONG_POST_CHARS_MAX)) } else { self }
+    }
+
+    /// Rejects a text and content warning that are too long together.
+    pub fn check(self, text: &str, warning: &str) -> Result<(), TextError> {
+        let bytes = text.len() + warning.len();
+        if bytes > self.bytes {
+            let is_default = self == Self::default();
+            return Err(if is_default { TextError::TooLarge(bytes) } else { TextError::OverSize(bytes, self.bytes) });
+        }
+        // The first release counted code points, which are fewer if the links are short.
+        if text.chars().count() + warning.chars().count() <= self.chars {
+            return Ok(());
+        }
+        match length(text) + graphemes(warning) {
+            length if length <= self.chars => Ok(()),
+            length if self.chars == limits::POST_CHARS_MAX => Err(TextError::TooLong(length)),
+            length => Err(TextError::OverLimit(length, self.chars)),
+        }
+    }
+
+    /// [`compose`] under this limit.
+    pub fn compose(
+        self,
+        text: &str,
+        warning: &str,
+        attachments: usize,
+    ) -> Result<(PostText, Option<PostText>), TextError> {
+        let (text, warning) = match (text.trim(), warning.trim()) {
+            ("", "") if attachments > 0 => (NO_TEXT, ""),
+            ("", "") => return Err(TextError::Blank),
+            ("", _) => (warning, ""),
+            (_, "") => (text, ""),
+            (_, _) => (text, warning),
+        };
+        self.check(text, warning)?;
+        if warning.chars().count() > limits::POST_CHARS_MAX {
+            return Err(TextError::WarningTooLong);
+        }
+        let checked = |text: &str| PostText::stored(text.to_owned()).map_err(|_| TextError::ControlCharacter);
+        Ok((checked(text)?, (!warning.is_empty()).then(|| checked(warning)).transpose()?))
+    }
+}
+
+/// The marked start of a text that exceeds the default limit, for a reader that cannot take all of it.
+pub fn start_of_long(text: &str, warning: &str) -> Option<String> {
+    const MARK: &str = " […]";
+    TextLimit::default().check(text, "").err()?;
+    let kept = limits::POST_CHARS_MAX.saturating_sub(warning.chars().count() + MARK.len());
+    let start = String::from_iter(text.chars().take(kept));
+    // Half a link or mention would lead somewhere else.
+    let whole_words = start.trim_end_matches(|char: char| char.is_ascii_graphic()).trim_end();
+    Some(format!("{}{MARK}", if whole_words.is_empty() { &start } else { whole_words }))
 }
 
 /// Validates the text and content warning of a post with this number of attachments. As in Mastodon, a blank warning is
@@ -48,17 +143,5 @@ pub fn check_length(text: &str, warning: &str) -> Result<(), TextError> {
 /// Parsing a [`PostText`] allows 1,000 code points. This allows a [length](length()) of 1,000, which may be more; such a post
 /// needs `v2::Client` and cluster version 6.
 pub fn compose(text: &str, warning: &str, attachments: usize) -> Result<(PostText, Option<PostText>), TextError> {
-    let (text, warning) = match (text.trim(), warning.trim()) {
-        ("", "") if attachments > 0 => (NO_TEXT, ""),
-        ("", "") => return Err(TextError::Blank),
-        ("", _) => (warning, ""),
-        (_, "") => (text, ""),
-        (_, _) => (text, warning),
-    };
-    check_length(text, warning)?;
-    if warning.chars().count() > limits::POST_CHARS_MAX {
-        return Err(TextError::WarningTooLong);
-    }
-    let checked = |text: &str| PostText::stored(text.to_owned()).map_err(|_| TextError::ControlCharacter);
-    Ok((checked(text)?, (!warning.is_empty()).then(|| checked(warning)).transpose()?))
+    TextLimit::default().compose(text, warning, attachments)
 }

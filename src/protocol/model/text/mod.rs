@@ -23,8 +23,8 @@ mod words;
 #[doc(hidden)]
 pub use compose::NO_TEXT;
 #[doc(hidden)]
-pub use compose::check_length;
-pub use compose::{TextError, compose};
+pub use compose::start_of_long;
+pub use compose::{TextError, TextLimit, compose};
 #[doc(hidden)]
 pub use fold::{NON_JOINER, VARIANTS, fold, is_variant, tag_key};
 #[doc(hidden)]

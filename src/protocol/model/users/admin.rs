@@ -8,6 +8,9 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
+/// The settings of a site that hold long texts.
+pub const DOCUMENTS: [&str; 3] = ["about", "privacy_policy", "terms_of_service"];
+
 /// What an account may do besides what every user may. A higher role includes the lower one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]

@@ -288,6 +288,12 @@ pub enum PersonalQuery {
     /// version 14.
     #[n(255)]
     RequestDate(#[n(0)] RequestId),
+    /// How long a new post may be. Since wire version 16.
+    #[n(6)]
+    PostLimit,
+    /// The accounts that the caller follows and that match a search. Since wire version 16.
+    #[n(7)]
+    FollowedMatches(#[n(0)] String),
 }
 
 impl PersonalQuery {

@@ -58,6 +58,16 @@ impl Preferences {
         read
     }
 
+    /// Leaves the first fields, as many as fit into the record of the preferences. Returns the others, which belong in the
+    /// extras.
+    pub fn split_off_fields(fields: &mut Vec<(String, String)>) -> Vec<(String, String)> {
+        /// Four labels and values of 100 characters, as JSON.
+        const CHARS_MAX: usize = 4 * 208 + 1;
+        let fits = |count: &usize| serde_json::json!(fields[..*count]).to_string().chars().count() <= CHARS_MAX;
+        let kept = (0..=fields.len().min(4)).rfind(fits).unwrap_or(0);
+        fields.split_off(kept)
+    }
+
     /// Parses the text of the record. An invalid one has the defaults.
     pub fn parse(text: &str) -> Self {
         let mut read: Self = serde_json::from_str(text).unwrap_or_default();

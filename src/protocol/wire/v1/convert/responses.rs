@@ -55,7 +55,8 @@ impl From<ShownPost> for PostView {
 
 impl PostView {
     #[doc(hidden)]
-    pub fn into_v1(self) -> Option<ShownPost> {
+    pub fn into_v1(mut self) -> Option<ShownPost> {
+        self.keep_start();
         let Self { id, author, timestamp, seq, text, cursor, details } = self;
         if details.audience.is_some() {
             return None;
