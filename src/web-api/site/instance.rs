@@ -254,7 +254,9 @@ async fn terms_of_date(visitor: Visitor, Path(date): Path<String>) -> ApiResult 
 async fn summary(visitor: Visitor) -> ApiResult {
     let (info, pictures) = (visitor.gateway.info().await, visitor.gateway.site().await);
     let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
+    let limit = visitor.gateway.post_limit().await;
     json(&json!({
+        "post_limit": {"chars": limit.chars, "bytes": limit.bytes},
         "name": info.name(),
         "description": info.get("description"),
         "icon": icon,

@@ -2,7 +2,7 @@
 //
 // What one writes is kept in the browser from the first letter on, for each purpose apart.
 
-import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
+import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "./vendor/preact-htm.js";
 import { get, put } from "./api.js";
 import { Options, useCompletion } from "./completion.js";
 import { ownContent } from "./components/embeds.js";
@@ -16,7 +16,7 @@ import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { icon } from "./icons.js";
 import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
 import { directionOf, locale, t } from "./lib/i18n.js";
-import { CHARS_MAX, postLength } from "./lib/length.js";
+import { HIGHEST_LIMIT, LOWEST_LIMIT, postLength } from "./lib/length.js";
 import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames, withoutMentions } from "./lib/mentions.js";
 import { loadModule, onDemand } from "./lib/on-demand.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
@@ -26,6 +26,7 @@ import { Avatar, richNameOf } from "./people.js";
 import { PollButton, PollFields, isSendable, pollText } from "./polls/poll.js";
 import { keepPost, notice, signalOf } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { loadSite, site } from "./site/site.js";
 
 /** The field counts an emoji twice, so it takes more: the service says what is too long. */
 const WARNING_CHARS_MAX = 200;
@@ -87,6 +88,15 @@ const editorFor = (question, purpose, onDone = closeDialog, quoted = undefined) 
 export function write(text = "") {
   begin(text);
   openDialog(t("New post"), () => editorFor());
+}
+
+/**
+ * Opens a dialog with a text that another site has sent. An unsent post stays apart from it.
+ * @param {string} text
+ */
+export function share(text) {
+  draftOf("share").set(text);
+  openDialog(t("New post"), () => editorFor(undefined, "share"));
 }
 
 export const reply = (id) => openDialog(t("Reply"), () => editorFor(id));
@@ -157,7 +167,7 @@ function Edit({ status, text }) {
   };
   const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>${t("Discard changes")}</button>`;
   return html`${isChanged && html`<p class="hint">${t("You have unsaved changes.")} ${button}</p>`}
-    <${Compose} key=${String(isChanged)} edit=${status} isFocused onDone=${closeDialog} />`;
+    <${Compose} key=${String(isChanged)} edit=${status} posted=${text} isFocused onDone=${closeDialog} />`;
 }
 
 /** The post that is answered. */
@@ -175,13 +185,13 @@ function Quoted({ id }) {
   </blockquote>`;
 }
 
-function Count({ length }) {
-  const left = CHARS_MAX - length;
+function Count({ length, max }) {
+  const left = max - length;
   const few = CHARS_FEW.find((few) => left < few);
   return html`<span class="count ${left < 0 ? "over" : few ? "" : "far"}" data-count=${left}>
     <svg viewBox="0 0 20 20" aria-hidden="true">
       <circle cx="10" cy="10" r="8" />
-      <circle cx="10" cy="10" r="8" pathLength="100" stroke-dasharray=${`${Math.min(100, length / 10)} 100`} />
+      <circle cx="10" cy="10" r="8" pathLength="100" stroke-dasharray=${`${Math.min(100, (100 * length) / max)} 100`} />
     </svg>
     <span aria-hidden="true">${left.toLocaleString(locale)}</span>
     <span class="spoken" role="status">${few === 0 ? t("Too long") : few && t("Fewer than {count} characters left", { count: few })}</span>
@@ -197,6 +207,7 @@ const purposeOf = (changed, parent) => (changed ? editOf(changed) : parent ? `re
 export function Compose({
   reply: parent,
   edit: changed,
+  posted = "",
   quote: quoted,
   purpose = purposeOf(changed, parent),
   to,
@@ -230,7 +241,7 @@ export function Compose({
   const timeDraft = draftOf(`${purpose} time`);
   const time = useSignal(timeDraft);
   const languageDraft = draftOf(`${purpose} language`);
-  const language = useSignal(languageDraft) || (changed ? changed.language : defaultLanguage());
+  const language = useSignal(languageDraft) || (changed ? changed.language : repliedTo?.language || defaultLanguage());
   const localDraft = draftOf(`${purpose} local`);
   const localOnly = useSignal(localDraft) ? true : undefined;
   const hasLocalSwitch = (useSignal(federates) || localOnly) && !only;
@@ -267,8 +278,12 @@ export function Compose({
   const { options, active } = completion;
 
   useLayoutEffect(() => {
-    area.current.style.height = "auto";
-    area.current.style.height = `${area.current.scrollHeight}px`;
+    // While the field is measured, its parent keeps the height. A long text would otherwise lose its scroll position at each key.
+    const { style, parentElement: around } = area.current;
+    around.style.minHeight = `${around.offsetHeight}px`;
+    style.height = "auto";
+    style.height = `${area.current.scrollHeight}px`;
+    around.style.minHeight = "";
   }, [text]);
   // At once: what is typed before would go elsewhere, and a space would close the dialog.
   useLayoutEffect(() => {
@@ -297,8 +312,12 @@ export function Compose({
     setAsking(false);
     area.current.focus();
   };
-  const length = postLength(written, shown);
-  const canSend = (hasMedia || (body ? body !== start.trim() : shown && !parent)) && length <= CHARS_MAX && isSendable(poll) && !isBusy && !isMisaddressed;
+  const ofSite = useSignal(site).post_limit ?? LOWEST_LIMIT;
+  const limit = useMemo(() => (postLength(posted, changed?.spoiler_text ?? "", ofSite) > ofSite.chars ? HIGHEST_LIMIT : ofSite), [posted, ofSite]);
+  const length = useMemo(() => postLength(written, shown, limit), [written, shown, limit]);
+  // An admin may have raised the limit since the page was loaded.
+  useEffect(() => void (length > limit.chars && loadSite()), [length > limit.chars]);
+  const canSend = (hasMedia || (body ? body !== start.trim() : shown && !parent)) && length <= limit.chars && isSendable(poll) && !isBusy && !isMisaddressed;
   const submit = (event) => {
     event.preventDefault();
     if (canSend && outsiders.length > 0) setAsking(true);
@@ -453,7 +472,7 @@ export function Compose({
       ${hasLocalSwitch && html`<${LocalSwitch} isOn=${Boolean(localOnly) || mustStay} onToggle=${mustStay ? undefined : () => localDraft.set(localOnly ? "" : "yes")} />`}
       ${!to && html`<${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />`}
       <${LanguageSelect} value=${language ?? ""} onChange=${(now) => languageDraft.set(now)} />
-      <${Count} length=${length} />
+      <${Count} length=${length} max=${limit.chars} />
       <button class="button" data-action="send" disabled=${!canSend}>
         ${changed ? t("Save") : time ? t("Schedule") : parent && !to ? t("Reply") : visibility === "direct" ? t("Send") : t("Post")}
       </button>

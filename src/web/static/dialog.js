@@ -3,7 +3,7 @@
 import { html, useEffect, useLayoutEffect, useRef, useState } from "./vendor/preact-htm.js";
 import { icon } from "./icons.js";
 import { t } from "./lib/i18n.js";
-import { place } from "./router.js";
+import { cover, place } from "./router.js";
 import { Signal, useSignal } from "./signal.js";
 
 /** The open dialog: a function that draws what is in it. */
@@ -56,6 +56,7 @@ export function closeDialog() {
 
 // What is in it belongs to the place where it was opened.
 place.watch(closeDialog);
+open.watch((dialog) => dialog && cover());
 
 // The second click of two is meant for what the first one met. That may have gone, as a dialog or a row does, and left its place to something else.
 let clicked = null;

@@ -127,7 +127,7 @@ export function Login({ children }) {
       ${!isNew && html`<button type="button" class="link forgot" data-action="forgot" onClick=${() => location.assign("/forgot")}>${t("Forgot password?")}</button>`}
       ${
         !isNew &&
-        html`<details open=${(Boolean(error) && !needsSecondFactor && !Object.values(SIGN_UP_STATES).includes(error)) || undefined}>
+        html`<details>
           <summary>${t("Log in without a password")}</summary>
           <label>
             <span>${rich("Login code from {command}", { command: html`<code>gaggle device add</code>` })}</span>

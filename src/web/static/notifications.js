@@ -8,7 +8,7 @@ import { attachmentSummary } from "./components/gallery.js";
 import { plain } from "./content.js";
 import { Menu, confirm, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
-import { rich, t } from "./lib/i18n.js";
+import { directionOf, rich, t } from "./lib/i18n.js";
 import { Feed, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
 import { RequestState, RequestsLink } from "./personal/requests.js";
@@ -76,7 +76,7 @@ function Notification({ ids }) {
     <${AvatarLink} of=${account} size=${36} />
     <p id=${label}>
       ${text({ name, count: people.length })} <span class="when"><${Ago} at=${at} /></span>
-      ${status && html`<a class="excerpt" dir="auto" href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</a>`}
+      ${status && html`<a class="excerpt" dir=${directionOf(status.spoiler_text || plain(ownContent(status)))} href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</a>`}
       ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
     </p>
     <${Menu} label=${t("Notification options")} items=${more} />

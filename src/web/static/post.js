@@ -180,11 +180,11 @@ function ReplyTo({ id, status, isSpoken }) {
 
 /** In lists, a post with more lines is folded. */
 const LINES_MAX = 20;
-/** So is a remote post with more characters. */
+/** So is a post with more characters. */
 const CHARS_SHOWN_MAX = 1_500;
 
-const isLong = ({ content: text, account }) =>
-  text.split(/<br|<p|<li|\n(?!\s*<)/).length > LINES_MAX + 1 || (isRemote(account) && text.length > CHARS_SHOWN_MAX && plain(text).length > CHARS_SHOWN_MAX);
+const isLong = ({ content: text }) =>
+  text.split(/<br|<p|<li|\n(?!\s*<)/).length > LINES_MAX + 1 || (text.length > CHARS_SHOWN_MAX && plain(text).length > CHARS_SHOWN_MAX);
 
 /** The text; behind its warning, if it has one. */
 export function Text({ status, id, mayFold = false }) {

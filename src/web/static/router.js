@@ -40,12 +40,40 @@ function remember() {
 
 const newKey = () => Math.random().toString(36).slice(2);
 
+/** Whether the current entry of the history only stands for a dialog over its place. It stays if the dialog is closed in another way. */
+let isCover = Boolean(history.state?.isCover);
+
+/** @type {Map<string, string>} The new address of each place that got one while an entry covered it. */
+const readdressed = new Map();
+
+/** Adds an entry to the history, so that Back closes a dialog and the place stays. */
+export function cover() {
+  if (!isCover) history.pushState({ ...history.state, isCover: true }, "");
+  isCover = true;
+}
+
+function onHistoryMove() {
+  const { key } = history.state ?? {};
+  const isUncovered = isCover && key === place.value.key;
+  isCover = Boolean(history.state?.isCover);
+  if (readdressed.has(key)) history.replaceState(history.state, "", readdressed.get(key));
+  const dialog = document.querySelector("dialog");
+  if (isUncovered) return dialog ? dialog.close() : history.back();
+  remember();
+  place.set(here());
+}
+
 /** Each place of the history has a key, and a depth: how many of this page come before it. */
 export function go(address, { replace = false } = {}) {
   remember();
   const { key, depth } = place.value;
-  if (replace) history.replaceState({ key, depth }, "", address);
-  else history.pushState({ key: newKey(), depth: depth + 1 }, "", address);
+  if (replace) {
+    if (isCover || readdressed.has(key)) readdressed.set(key, address);
+    history.replaceState({ key, depth, isCover }, "", address);
+  } else {
+    history[isCover ? "replaceState" : "pushState"]({ key: newKey(), depth: depth + 1 }, "", address);
+    isCover = false;
+  }
   place.set(here());
 }
 
@@ -108,10 +136,7 @@ export function start() {
   document.addEventListener("visibilitychange", () => {
     sessionStorage.setItem(LEFT, JSON.stringify([...left, [place.value.key, whereabouts()]]));
   });
-  addEventListener("popstate", () => {
-    remember();
-    place.set(here());
-  });
+  addEventListener("popstate", onHistoryMove);
   document.addEventListener("click", (event) => {
     const link = event.target.closest?.("a[href]");
     if (!link || !isPlain(event) || link.target || !isOwnOrigin(link.origin)) return;

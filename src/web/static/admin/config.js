@@ -155,6 +155,13 @@ function TestAlerts() {
 }
 
 /** The page. */
+/** The length of posts, which admins look for among the settings of the site. */
+export function PostLength() {
+  const [loaded] = useLoaded(CONFIG);
+  const fields = [{ name: "posts.max_characters", label: t("Most characters in a post (1,000 to 10,000)"), type: "number" }];
+  return loaded && html`<${Group} id="posts" fields=${fields} loaded=${loaded} />`;
+}
+
 export default function Config() {
   const [loaded, , error] = useLoaded(CONFIG);
   const isFederating = useSignal(federates);

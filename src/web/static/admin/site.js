@@ -1,6 +1,6 @@
 // The site's settings, its icon and its custom emoji.
 
-import { html } from "../vendor/preact-htm.js";
+import { html, useState } from "../vendor/preact-htm.js";
 import { patch, remove } from "../api.js";
 import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
 import { useForm } from "../dialog.js";
@@ -9,6 +9,7 @@ import { sendFile } from "../lib/uploads.js";
 import { notice } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { loadSite, site } from "../site/site.js";
+import { PostLength } from "./config.js";
 import { Action, attempt, useLoaded } from "./parts.js";
 
 const SETTINGS = "/api/gaggle/admin/site";
@@ -64,15 +65,29 @@ function Icon() {
   </div>`;
 }
 
+/** @type {(file: File) => string} The name of an emoji for which none was typed. */
+const nameOf = (file) => file.name.replace(/\.\w+$/, "").replace(/\W+/g, "_").slice(0, 32);
+
 function Emoji() {
+  const [suggested, setSuggested] = useState("");
+  /** @param {{ target: HTMLInputElement }} event */
+  const suggest = ({ target }) => setSuggested([...(target.files ?? [])].map(nameOf).join(", "));
   const [all = [], reload] = useLoaded("/api/v1/custom_emojis");
   /** @type {(name: string) => string} */
   const pathOf = (name) => `${PICTURES}/emoji/${encodeURIComponent(name)}`;
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     const data = new FormData(form);
-    await sendFile("PUT", pathOf(String(data.get("shortcode")).trim().toLowerCase()), ["file", /** @type {File} */ (data.get("file"))]);
-    form.reset();
-    await reload();
+    const files = /** @type {File[]} */ (data.getAll("file"));
+    try {
+      for (const file of files) {
+        const typed = files.length === 1 && String(data.get("shortcode")).trim();
+        await sendFile("PUT", pathOf(typed || nameOf(file)), ["file", file]);
+      }
+      form.reset();
+      setSuggested("");
+    } finally {
+      await reload();
+    }
   });
   /** @param {import("../lib/entities.js").Emoji} emoji */
   const render = ({ shortcode, static_url: url }) => html`<li key=${shortcode}>
@@ -83,8 +98,8 @@ function Emoji() {
   </li>`;
   return html`${all.length > 0 && html`<ul class="devices">${all.map(render)}</ul>`}
     <form class="form admin-form" onSubmit=${onSubmit}>
-      <label>${t("Name (a-z, 0-9 and _)")} <input name="shortcode" required autocapitalize="none" spellcheck=${false} /></label>
-      <label>${t("Picture")} <input name="file" type="file" required accept=${PICTURE_TYPES} /></label>
+      <label>${t("Name (a-z, 0-9 and _)")} <input name="shortcode" placeholder=${suggested} autocapitalize="none" spellcheck=${false} /></label>
+      <label>${t("Picture")} <input name="file" type="file" required multiple onChange=${suggest} accept=${PICTURE_TYPES} /></label>
       ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
       <button class="button" data-action="add-emoji" disabled=${isBusy}>${t("Add emoji")}</button>
     </form>`;
@@ -98,6 +113,7 @@ export default function Site() {
       <p>${t("Everybody can read these on the About page and in apps, even without an account.")}</p>
       <${Texts} saved=${saved} />
     </section>
+    <section class="settings"><h2>${t("Posts")}</h2><${PostLength} /></section>
     <section class="settings"><h2>${t("Icon")}</h2><p>${t("It is cropped to a square.")}</p><${Icon} /></section>
     <section class="settings"><h2>${t("Custom emoji")}</h2><p>${t("Users write them as :name: in posts and profiles.")}</p><${Emoji} /></section>`;
 }

@@ -12,7 +12,7 @@ import { Signal, useSignal } from "../signal.js";
 /** @typedef {{ items: Item[], sensitive: boolean }} Media */
 
 const ITEMS_MAX = 4;
-const DESCRIPTION_MAX = 1000;
+const DESCRIPTION_MAX = 1500;
 /** Naming the types makes iPhones convert HEIC to JPEG. */
 export const PICTURE_TYPES = "image/jpeg,image/png,image/gif,image/webp,image/avif";
 const TYPES = `${PICTURE_TYPES},video/mp4,video/quicktime,video/webm,video/ogg,audio/*,.m4a,.ogg,.opus,.flac`;

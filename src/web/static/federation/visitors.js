@@ -2,7 +2,7 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { Placeholders } from "../components/placeholders.js";
-import { write } from "../compose.js";
+import { share } from "../compose.js";
 import { openDialog } from "../dialog.js";
 import { federates, isRemote } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
@@ -87,7 +87,7 @@ export function Interaction({ query }) {
 export function Share({ query }) {
   useEffect(() => {
     go("/", { replace: true });
-    write(["title", "text", "url"].map((name) => query.get(name)?.trim()).filter(Boolean).join("\n\n"));
+    share(["title", "text", "url"].map((name) => query.get(name)?.trim()).filter(Boolean).join("\n\n"));
   }, []);
   return null;
 }

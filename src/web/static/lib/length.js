@@ -1,8 +1,13 @@
 // The length of a post, as the server counts it. The composer must count while offline, so this follows the rules of
 // `social/model/text` (link.rs and length.rs). tests/it/browser/length.rs compares the two.
 
-export const CHARS_MAX = 1000;
-export const BYTES_MAX = 5000;
+const CHARS_MAX = 1000;
+const BYTES_MAX = 5000;
+/** @typedef {{ chars: number, bytes: number }} Limit */
+/** @type {Limit} What every site allows. */
+export const LOWEST_LIMIT = { chars: CHARS_MAX, bytes: BYTES_MAX };
+/** @type {Limit} What a post may have that was written before the site lowered its limit. */
+export const HIGHEST_LIMIT = { chars: 10_000, bytes: 102_400 };
 const LINK_CHARS = 23;
 
 const PATH = /^[/?#][^\p{White_Space}\p{Cc}<>"“”„«»…،؛؟।。、，；！？（）「」『』【】《》\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069`—\u200b]*/u;
@@ -113,11 +118,12 @@ export function length(written) {
  * How much of the limit a post uses: its length, or the limit plus the excess if it has too many bytes.
  * @param {string} text
  * @param {string} warning
+ * @param {Limit} limit
  * @returns {number}
  */
-export function postLength(text, warning) {
-  const excess = new TextEncoder().encode(text + warning).length - BYTES_MAX;
-  if (excess > 0) return CHARS_MAX + excess;
+export function postLength(text, warning, limit) {
+  const excess = new TextEncoder().encode(text + warning).length - limit.bytes;
+  if (excess > 0) return limit.chars + excess;
   // A warning without a text becomes the text.
   return trim(text) ? length(text) + graphemes(warning) : length(warning);
 }

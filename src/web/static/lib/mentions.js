@@ -43,18 +43,8 @@ export function unknownRecipient(text, unknown) {
   return addressed.find((name) => unknown.includes(name));
 }
 
-/** How many accounts with one name are read to complete its domain. */
-const NAMESAKES_MAX = 40;
-
 /** @type {(text: string, limit: number) => Promise<any[]>} The known accounts that match the start of a name or a handle. */
-export async function completeName(text, limit) {
-  const [name, domain] = text.split("@");
-  if (domain === undefined) return get(`/api/v1/accounts/search?${query({ q: name, limit })}`);
-  /** @type {{ id: string, acct: string }[][]} */
-  const [exact, namesakes] = await Promise.all([text, name].map((q) => get(`/api/v1/accounts/search?${query({ q, limit: NAMESAKES_MAX })}`)));
-  const others = namesakes.filter(({ id, acct }) => acct.toLowerCase().startsWith(text.toLowerCase()) && !exact.some((one) => one.id === id));
-  return [...exact, ...others].slice(0, limit);
-}
+export const completeName = (text, limit) => get(`/api/v1/accounts/search?${query({ q: text, limit })}`);
 
 /** @type {(name: string) => string} */
 export const noSuchAccount = (name) => t("There is no account @{name} on this site.", { name });

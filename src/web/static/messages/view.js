@@ -9,7 +9,7 @@ import { OPERATOR_NOTE } from "../components/visibility.js";
 import { plain } from "../content.js";
 import { Menu, confirm, openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
-import { t } from "../lib/i18n.js";
+import { directionOf, t } from "../lib/i18n.js";
 import { me } from "../me.js";
 import { Avatar, bothNamesOf, richNameOf } from "../people.js";
 import { filterNote } from "../personal/actions.js";
@@ -62,7 +62,7 @@ function Row({ conversation }) {
         ${unread && html`<span class="unread-dot" title=${t("Unread")}></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
       </header>
-      <a class="excerpt" id=${excerpt} href="/conversations?id=${id}">${sender}<bdi>${withEmoji(filterNote(status) || text, status.emojis)}</bdi></a>
+      <a class="excerpt" id=${excerpt} href="/conversations?id=${id}">${sender}<bdi dir=${directionOf(filterNote(status) || text)}>${withEmoji(filterNote(status) || text, status.emojis)}</bdi></a>
     </div>
     <${Menu} label=${t("Conversation options")} items=${menuOf(conversation)} />
   </article>`;

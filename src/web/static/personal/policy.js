@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, patch, post } from "../api.js";
 import { plain } from "../content.js";
 import { Menu } from "../dialog.js";
-import { t } from "../lib/i18n.js";
+import { directionOf, t } from "../lib/i18n.js";
 import { readListsAnew } from "../lists.js";
 import { reloadConversations } from "../messages/conversations.js";
 import { safetyItems } from "../messages/safety.js";
@@ -44,7 +44,7 @@ export default function View() {
         <div>
           <b><a href="/@${account.acct}">${bothNamesOf(account)}</a></b>
           <p class="hint">${t("{count} notification|{count} notifications", { count: Number(count) })}</p>
-          ${status && html`<p class="excerpt" dir="auto">${filterNote(status) || status.spoiler_text || plain(status.content)}</p>`}
+          ${status && html`<p class="excerpt" dir=${directionOf(filterNote(status) || status.spoiler_text || plain(status.content))}>${filterNote(status) || status.spoiler_text || plain(status.content)}</p>`}
         </div>
         <button class="quiet-button" data-action="dismiss" onClick=${decide(id, "dismiss")}>${t("Dismiss")}</button>
         <button class="button" data-action="accept" onClick=${decide(id, "accept")}>${t("Accept")}</button>

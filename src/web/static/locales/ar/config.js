@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "الإرسال بعد (مثل 30s أو 5m أو 1h)",
   "Webhook URL": "رابط Webhook",
   "URL of an outside monitor": "رابط خدمة مراقبة خارجية",
+  "Most characters in a post (1,000 to 10,000)": "أقصى عدد للأحرف في المنشور (من 1000 إلى 10000)",
   "Upload limits": "حدود الرفع",
   "Largest picture (MB)": "أقصى حجم للصورة (ميغابايت)",
   "Largest video (MB)": "أقصى حجم للفيديو (ميغابايت)",

@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "Senden nach (etwa 30s, 5m oder 1h)",
   "Webhook URL": "Webhook-URL",
   "URL of an outside monitor": "URL einer externen Überwachung",
+  "Most characters in a post (1,000 to 10,000)": "Höchstzahl der Zeichen eines Beitrags (1.000 bis 10.000)",
   "Upload limits": "Grenzen für Uploads",
   "Largest picture (MB)": "Maximale Bildgröße (MB)",
   "Largest video (MB)": "Maximale Videogröße (MB)",

@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "Enviar después de (por ejemplo, 30s, 5m o 1h)",
   "Webhook URL": "URL del webhook",
   "URL of an outside monitor": "URL de un monitor externo",
+  "Most characters in a post (1,000 to 10,000)": "Máximo de caracteres por publicación (de 1000 a 10 000)",
   "Upload limits": "Límites de subida",
   "Largest picture (MB)": "Tamaño máximo de imagen (MB)",
   "Largest video (MB)": "Tamaño máximo de vídeo (MB)",

@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "Envoyer après (par exemple 30s, 5m ou 1h)",
   "Webhook URL": "URL du webhook",
   "URL of an outside monitor": "URL d’un service de surveillance externe",
+  "Most characters in a post (1,000 to 10,000)": "Nombre maximal de caractères par message (de 1 000 à 10 000)",
   "Upload limits": "Limites d’envoi",
   "Largest picture (MB)": "Taille maximale d’une image (Mo)",
   "Largest video (MB)": "Taille maximale d’une vidéo (Mo)",

@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "送信までの時間（例: 30s、5m、1h）",
   "Webhook URL": "WebhookのURL",
   "URL of an outside monitor": "外部監視サービスのURL",
+  "Most characters in a post (1,000 to 10,000)": "投稿の最大文字数（1,000〜10,000）",
   "Upload limits": "アップロードの上限",
   "Largest picture (MB)": "画像の最大サイズ（MB）",
   "Largest video (MB)": "動画の最大サイズ（MB）",

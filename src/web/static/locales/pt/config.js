@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "Enviar após (por exemplo, 30s, 5m ou 1h)",
   "Webhook URL": "URL do webhook",
   "URL of an outside monitor": "URL de um monitor externo",
+  "Most characters in a post (1,000 to 10,000)": "Máximo de caracteres por publicação (de 1.000 a 10.000)",
   "Upload limits": "Limites de envio",
   "Largest picture (MB)": "Tamanho máximo de imagem (MB)",
   "Largest video (MB)": "Tamanho máximo de vídeo (MB)",

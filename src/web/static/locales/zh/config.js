@@ -20,6 +20,7 @@ export default {
   "Send after (such as 30s, 5m or 1h)": "多久后发送（如 30s、5m 或 1h）",
   "Webhook URL": "Webhook 网址",
   "URL of an outside monitor": "外部监控的网址",
+  "Most characters in a post (1,000 to 10,000)": "每条帖子的字符上限（1,000 至 10,000）",
   "Upload limits": "上传限制",
   "Largest picture (MB)": "图片大小上限（MB）",
   "Largest video (MB)": "视频大小上限（MB）",
