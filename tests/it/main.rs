@@ -37,6 +37,7 @@ mod import_times;
 mod inputs;
 mod jobs;
 mod kills;
+mod long_texts;
 mod media;
 mod operators;
 mod origins;

@@ -447,6 +447,16 @@ async fn an_export_of_version_15_keeps_its_lock() {
     assert!(cluster.gaggle(&["export"]).await.out.contains("suspension_lock"));
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_and_an_export_of_version_16_keep_their_long_post() {
+    let mut opened = unpack("host-version-16.txt");
+    start(&mut opened).await;
+    check_club(&opened).await;
+    for cluster in [opened, import_whole("host-version-16.txt").await] {
+        assert!(cluster.gaggle(&["export"]).await.out.contains(&"👩‍👩‍👧‍👦".repeat(1_000)));
+    }
+}
+
 const FEDERATING: [&str; 4] = ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt", "host-83fa67d8.txt"];
 
 /// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.

@@ -223,8 +223,8 @@ fn arrive_from_elsewhere(ann: &Page, visitor: &Page, cat: &App, gateway: &str) {
     open(ann, &format!("/authorize_interaction?uri=acct:{}", handle(cat)));
     ann.wait_for(".profile [data-action=follow]");
     open(ann, "/share?title=Thaw&text=%3Cb%3E");
-    // The draft from before is kept.
-    ann.wait_until("document.querySelector('dialog textarea')?.value === '@cat@127. Thaw\\n\\n<b>'");
+    // The draft from before stays apart.
+    ann.wait_until("document.querySelector('dialog textarea')?.value === 'Thaw\\n\\n<b>'");
     ann.click("dialog [data-action=send]");
     ann.wait_until("!document.querySelector('dialog textarea')");
 

@@ -10,7 +10,7 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::single::Single;
 
 /// Registers the first user of a site, who becomes its admin.
-pub(super) fn admin(site: &Single, name: &str) -> App {
+pub(crate) fn admin(site: &Single, name: &str) -> App {
     let admin = with_scopes(&user(site, name), "read+write+admin:read+admin:write");
     admin.call("POST", "/api/gaggle/admin/offer", "", &json!({}));
     until(true, || admin.get("/api/gaggle/admin/federation")["ready"].clone());

@@ -100,6 +100,23 @@ fn accounts_show_what_mastodon_shows(Neighbours { ann, dot, near, .. }: &Neighbo
     assert!(list(dot, &format!("accounts/{id}/statuses")).is_empty());
 }
 
+fn a_search_offers_followed_accounts_first(Neighbours { ann, near, .. }: &Neighbours) {
+    for name in (0..8).map(|number| format!("jeremy{number}")) {
+        near.actor(&name, json!({}));
+        id_of(ann, &near.handle(&name));
+    }
+    near.followed_by("jerry", ann);
+    let found = |query: &str| {
+        Vec::from_iter(list(ann, &format!("accounts/search?q={query}")).iter().map(|one| text(&one["username"])))
+    };
+    assert_eq!(found("jer&limit=2"), ["jerry", "jeremy0"]);
+    assert_eq!(found("jer&offset=7"), ["jeremy6", "jeremy7"]);
+    for start in ["jerry@", "@Jerry@12", "jerry@127.0."] {
+        assert_eq!(found(start), ["jerry"], "{start}");
+    }
+    assert!(found("jerry@other").is_empty());
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
     Neighbours::run(&[
@@ -108,6 +125,7 @@ async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
         edits_change_who_is_mentioned,
         boosts_keep_their_visibility,
         accounts_show_what_mastodon_shows,
+        a_search_offers_followed_accounts_first,
     ])
     .await;
 }

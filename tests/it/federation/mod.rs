@@ -1,6 +1,6 @@
 //! Federation between sites on loopback.
 
-mod admin;
+pub(crate) mod admin;
 mod audiences;
 mod auto_delete;
 mod caches;

@@ -286,6 +286,11 @@ async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original
     fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
     a.found_with(&ports, "").await;
     let up = a.up();
+    let keys = fs::read_to_string(&file).unwrap().replace("AWS_REGION", "#").replace("AWS_DEFAULT_REGION", "#");
+    fs::write(format!("{file}.keys"), keys).unwrap();
+    let refused =
+        a.gaggle(&format!("config set media.s3 {}/live media.s3_credentials {file}.keys", garage.url())).await;
+    assert!(refused.status != Some(0) && refused.err.to_lowercase().contains("region"), "{refused:?}");
     let set = a.gaggle(&format!("config set media.s3 {}/live media.s3_credentials {file}", garage.url())).await;
     assert_eq!(set.status, Some(0), "{set:?}");
     a.gaggle("backup create cluster/backup").await.json();

@@ -44,7 +44,7 @@ impl World {
         let newest = commit::store_state(&self.seen_rows(host)).hlc;
         let config = NodeConfig { topology, topology_hash, me, boot_id, pid, seed, versions, block: LOG_BLOCK, newest };
         let now = self.now(proc);
-        self.procs[proc].node = Some(Node::new(config, now));
+        self.procs[proc].node = Some(Node::new(config, now).with_post_chars(Some(10_000)));
         self.note(|| format!("{me} starts"));
         let life = self.procs[proc].life;
         for sibling in self.siblings(proc) {

@@ -12,4 +12,7 @@ pub(crate) mod revise;
 pub(crate) mod thread;
 
 #[cfg(test)]
+#[path = "long/tests.rs"]
+mod long_tests;
+#[cfg(test)]
 mod tests;

@@ -130,7 +130,9 @@ pub(crate) fn newest_of(
 /// left empty rather than displace posts. An empty cursor skips nothing.
 pub(crate) fn first_that_fit(reader: &mut Reader<'_>, items: impl Iterator<Item = Item>, limit: u32) -> QueryResponse {
     let upto = reader.viewer.view.upto;
-    let (mut capacity, mut more) = (Capacity::new(limit), false);
+    // Forty of the longest posts must fit. With their cursors, that is still well within a frame.
+    let mut capacity = Capacity { bytes: 2 * limits::ANSWER_BYTES_MAX, ..Capacity::new(limit) };
+    let mut more = false;
     let mut page: Vec<(Item, PostView)> = Vec::new();
     for (item, post) in items.filter_map(|item| reader.read(&item).map(|post| (item, post))) {
         more = !capacity.takes(&post, 0);

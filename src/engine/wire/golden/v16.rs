@@ -16,6 +16,8 @@ use gaggle_protocol::model::requests::accounts::Accounts;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::Draft;
 use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::text::TextLimit;
+use gaggle_protocol::model::users::personal::PersonalQuery;
 use gaggle_protocol::model::users::preferences::Defaults;
 
 #[test]
@@ -55,4 +57,14 @@ fn attached_accounts_and_quiet_streams_have_their_golden_bytes() {
         sample("SenderMessage.Quiet", SenderMessage::Quiet(true)),
     ];
     check("wire-16-calls.txt", samples);
+}
+
+#[test]
+fn long_texts_have_their_golden_bytes() {
+    let samples = vec![
+        sample("Query.PostLimit", Value::of(&PersonalQuery::PostLimit)),
+        sample("Query.FollowedMatches", Value::of(&PersonalQuery::FollowedMatches("jer".into()))),
+        sample("TextLimit", Value::of(&TextLimit::of_site(Some(2_000)))),
+    ];
+    check("wire-16-texts.txt", samples);
 }

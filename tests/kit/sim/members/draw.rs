@@ -161,11 +161,15 @@ impl Draw<'_> {
                 text = format!("@{} {text}", self.other_name);
             }
         }
-        let mut post = NewPost::new(text.parse().unwrap());
+        // About one post in eight needs a large entry, which exceeds the smallest batch.
+        if self.id.as_str().bytes().map(usize::from).sum::<usize>() % 8 == 0 {
+            text = format!("{} {text}", "雁".repeat(6_000));
+        }
+        let mut post = NewPost::new(gaggle_base::id::PostText::stored(text.clone()).unwrap());
         (post.reply_to, post.visibility, post.to) = (parent.clone(), inherits.is_none().then_some(drawn), to);
         intent.texts.push(text);
         self.history.on_post(PostId { author: self.user, request: self.id.clone() }, intent);
-        Some(if post.visibility == Some(Visibility::Public) {
+        Some(if post.visibility == Some(Visibility::Public) && !post.text.is_long() {
             self.write_either(WriteOp::Post(Post { text: post.text, reply_to: parent, presentation: None }))
         } else {
             self.write(Operation::Post(post))

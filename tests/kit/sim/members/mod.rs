@@ -122,6 +122,8 @@ impl World {
             matches!(error.code, AlreadyJoined | NotJoined | UnknownUser | UnknownPost | Blocked | NeedsUpgrade)
                 // Members try to boost restricted posts.
                 || (error.code == BadRequest && error.message.contains("boost"))
+                // A long post needs version 16, and a client that reads all of it.
+                || (error.code == BadRequest && ["5,000 bytes", "start of a long post"].iter().any(|why| error.message.contains(why)))
                 || (error.code == ErrorCode::NotRegistered && asked.reduced.is_some())
         };
         let verdict = match result {

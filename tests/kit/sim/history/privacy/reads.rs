@@ -161,7 +161,11 @@ impl<'a> Check<'a> {
         let id = post.post_id();
         self.require(&id, Need::Content, route)?;
         let KnownPost { intent, replies, .. } = &self.history.posts[&id];
-        let has_other_text = self.history.is_member(id.author) && !intent.texts.contains(&post.text);
+        // Version 1 gets the start of a long post, and never a restricted one.
+        let start =
+            |text| gaggle_protocol::model::text::start_of_long(text, "").filter(|_| !intent.visibility.is_restricted());
+        let is_written = intent.texts.iter().any(|text| *text == post.text || start(text).as_ref() == Some(&post.text));
+        let has_other_text = self.history.is_member(id.author) && !is_written;
         never(post.visibility() != intent.visibility || has_other_text, Guarantee::P12, || {
             format!("{route} shows {intent:?} as {post:?}")
         })?;

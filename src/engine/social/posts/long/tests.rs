@@ -1,0 +1,73 @@
+//! Long posts: their gate, their history, and what older clients get.
+
+use crate::replica::rows::Table;
+use crate::service::commit::Write;
+use crate::service::testing::club::{ANN, BOB, club, current_club, merge, page, replica_of, text};
+use crate::service::testing::host::Host;
+use gaggle_base::id::{PostText, SessionToken};
+use gaggle_base::limits;
+use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Timeline;
+use gaggle_protocol::wire::client::{RequestBody, Response, ServerFrame};
+
+fn long(letter: &str, count: usize) -> PostText {
+    PostText::stored(letter.repeat(count)).unwrap()
+}
+
+fn roomy(mut host: Host) -> Host {
+    host.rules.post_chars = Some(limits::LONG_POST_CHARS_MAX);
+    host.rules.hosts = 3;
+    host
+}
+
+#[test]
+fn a_long_post_waits_for_version_16() {
+    let mut host = roomy(club());
+    for (version, is_accepted) in [(limits::VERSION_15, false), (limits::VERSION_16, true)] {
+        host.write(Write::RaiseVersion(version));
+        assert_eq!(host.try_run(ANN, Operation::post(long("雁", 10_000))).is_ok(), is_accepted);
+    }
+    assert!(host.try_run(ANN, Operation::post(long("雁", 10_001))).unwrap_err().message.contains("10000 characters"));
+}
+
+#[test]
+fn a_delete_erases_a_long_edit_that_it_did_not_know() {
+    let mut one = roomy(current_club());
+    let post = one.publish(ANN, NewPost::new(long("x", 10_000)));
+    let mut other = roomy(replica_of(&one));
+    other.write(Write::RaiseVersion(limits::VERSION_16));
+    other.run(ANN, Operation::edit(post.clone(), long("x", 9_000)));
+    one.run(ANN, Operation::delete(post));
+    merge(&mut one, &mut other);
+    for table in [Table::Posts, Table::Requests, Table::Settings] {
+        let mut rows = [&one, &other].into_iter().flat_map(|host| host.rows.table(table));
+        assert!(rows.all(|(_, row)| !row.windows(8).any(|part| part == b"xxxxxxxx")));
+    }
+}
+
+#[test]
+fn the_edits_of_a_post_stay_within_a_frame() {
+    let mut host = roomy(current_club());
+    for (letter, expected) in [("雁", limits::POST_EDITS_MAX), ("🇯🇵", 13)] {
+        let post = host.publish(ANN, NewPost::new(text("short")));
+        let is_accepted =
+            |count: &usize| host.try_run(ANN, Operation::edit(post.clone(), long(letter, *count))).is_ok();
+        assert_eq!((9_970..10_000).take_while(is_accepted).count(), expected);
+    }
+}
+
+#[test]
+fn an_older_client_gets_the_marked_start_and_cannot_edit() {
+    let mut host = roomy(current_club());
+    let post = host.publish(ANN, NewPost::new(long("word ", 400)));
+    for (version, is_older) in [(limits::VERSION_15, true), (limits::VERSION_16, false)] {
+        let result = Ok(Response::Queried(host.response(BOB, page(Timeline::Home))));
+        let frame = ServerFrame::Response { number: 1, token: SessionToken::default(), result };
+        assert_eq!(format!("{:?}", frame.for_version(version)).contains("word […]"), is_older);
+        let op = Operation::edit(post.clone(), text("cut"));
+        let mut body = RequestBody::Execute { id: "edit".parse().unwrap(), op, ack: None };
+        body.mark_edits(version);
+        assert_eq!(host.try_run(ANN, body.operation().unwrap().into_owned()).is_err(), is_older);
+    }
+}
