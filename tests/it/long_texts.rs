@@ -127,7 +127,10 @@ fn scheduling_and_deletion(scene: &Scene) {
 
 fn exports(scene: &Scene) {
     let export = run(scene.here, &["export"], "");
-    assert!(export.contains(&scene.text("second")) && export.contains(&alt_text()));
+    let edited = scene.text("second");
+    let line = export.lines().find(|line| line.contains(&edited)).unwrap();
+    // The attachments are encoded.
+    assert!(line.len() > edited.len() + 4 * alt_text().len());
 }
 
 fn one_more_character(scene: &Scene) {

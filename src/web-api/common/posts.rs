@@ -147,7 +147,9 @@ async fn scan_once(
             next_batch(caller, page, lists, part, page.limit.saturating_mul(1 << count.min(QUERIES_MAX))).await?;
         let Some(last) = posts.last().map(|post| post.timestamp.hlc) else { break };
         part = if page.is_upwards() { PageOf::After(last) } else { PageOf::Newest { before: Some(last) } };
-        let mut is_whole = lists.len() == 1;
+        // A batch of long posts may have ended at the size of a response, and apps take a short page for the last one.
+        let bytes: usize = posts.iter().map(PostView::content_bytes).sum();
+        let mut is_whole = lists.len() == 1 && bytes < gaggle_base::limits::ANSWER_BYTES_MAX / 2;
         let mut missing = limit - found.len();
         posts.retain(|post| {
             let timestamp = post.timestamp.hlc;

@@ -58,7 +58,7 @@ async fn an_admin_raises_the_limit_and_writes_reads_and_edits_a_long_post_on_a_p
         paste(&ann, "dialog textarea", &long);
         ann.check_accessibility("long-draft");
         ann.click("dialog [data-action=send]");
-        ann.wait_for("[data-post] .folded");
+        ann.wait_for("[data-post] [data-action=show-all]");
         ann.check_accessibility("long-folded");
         ann.click("[data-post] [data-action=show-all]");
         ann.wait_until("document.querySelector('[data-post] .text:not(.folded)')?.textContent.length === 10000");
@@ -92,9 +92,9 @@ async fn back_closes_a_dialog_and_replies_and_excerpts_follow_their_post() {
             "",
             &json!({"status": "Gans", "language": "de", "media_ids": [picture["id"]]}),
         );
-        ann.click("main a.name[href='/@ben']");
+        ann.follow_link("/@ben");
         ann.click("[data-action=view]");
-        ann.wait_for("dialog");
+        ann.wait_until("!!document.querySelector('dialog')");
         ann.ask("history.back()");
         ann.wait_until("!document.querySelector('dialog') && location.pathname === '/@ben'");
         ann.click("[data-action=reply]");

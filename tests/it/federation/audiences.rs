@@ -105,6 +105,7 @@ fn a_search_offers_followed_accounts_first(Neighbours { ann, near, .. }: &Neighb
         near.actor(&name, json!({}));
         id_of(ann, &near.handle(&name));
     }
+    near.actor("jerry", json!({}));
     near.followed_by("jerry", ann);
     let found = |query: &str| {
         Vec::from_iter(list(ann, &format!("accounts/search?q={query}")).iter().map(|one| text(&one["username"])))

@@ -66,7 +66,10 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
         (scanned, last) = (scanned + 1, item.timestamp.hlc);
         reader.read(&item)
     });
-    let posts: Vec<PostView> = posts.take(to_usize(limit.min(limits::ANSWER_POSTS_MAX))).collect();
+    // Released programs may take a short page for the last one, so 500 ordinary posts must always fit.
+    let mut capacity =
+        Capacity { bytes: limits::FRAME_BYTES_MAX - limits::ANSWER_BYTES_MAX / 2, ..Capacity::new(limit) };
+    let posts = Vec::from_iter(posts.take(capacity.posts).take_while(|post| capacity.takes(post, 0)));
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
         return QueryResponse::new_only_hidden(last);
     }

@@ -75,7 +75,9 @@ fn reason(mut error: &dyn Error) -> String {
     let text = error.to_string();
     let (start, xml) = text.split_once('<').unwrap_or((&text, ""));
     let code = xml.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
-    start.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect()
+    // Stores report a signature for another region with this code. Their own message is omitted, because it may repeat a key.
+    let hint = if code == "AuthorizationHeaderMalformed" { " (set AWS_REGION to the bucket's region)" } else { "" };
+    start.chars().chain(code.chars()).chain(hint.chars()).filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect()
 }
 
 /// The size of the parts of an upload.
