@@ -46,7 +46,7 @@ enum System {
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The program
-    #[arg(long, value_name = "FILE", default_value = "target/dist/gaggle")]
+    #[arg(long, value_name = "FILE", default_value = "target/release/gaggle")]
     gaggle: PathBuf,
     /// The workloads
     #[arg(long, value_delimiter = ',', default_value = "retwis,post")]
