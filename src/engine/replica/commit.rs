@@ -113,6 +113,7 @@ impl<'a, P: Payload> Commit<'a, P> {
     /// Saves the digest and the metadata.
     pub(crate) fn finish(self) -> Finished {
         let Self { mut rows, before, mut meta, proved, made, sums, .. } = self;
+        debug_assert_eq!(meta.epoch, before.epoch, "a commit ends under another epoch than it was fenced with");
         meta.digest = rows.after(before.digest);
         sums.save(&mut rows);
         // A snapshot is no longer needed once the log has brought all that it would.
@@ -224,6 +225,11 @@ impl<'a, P: Payload> Commit<'a, P> {
     fn append(&mut self, entry: &Entry<P>, bytes: &[u8]) {
         let EntryId { origin, seq } = entry.id;
         assert_eq!(self.meta.vector.get(origin).0 + 1, seq.0, "a log has no gap");
+        // A batch whose dependencies are missing has been put off before this.
+        debug_assert!(
+            entry.after.iter().all(|(other, needed)| other == origin || needed <= self.meta.vector.get(other)),
+            "an entry is applied before its dependencies"
+        );
         self.rows.put(Table::Log, &keys::log(entry.id), bytes);
         self.sums.add(&mut self.rows, entry.id, bytes);
         merge::apply(&mut self.rows, &mut self.meta.trim, entry);

@@ -108,6 +108,7 @@ fn replace<P: Payload>(
     if let Some((effect, cause)) = new.first_effect(user).zip(new.cause(id)) {
         set_effect(rows, &effect, new.effect().as_ref().map(|payload| (&cause, payload)));
     }
+    debug_assert!(new.revisions.is_sorted(), "the effect would depend on the order of arrival");
     if new.revisions.is_empty() {
         new.payload = None;
     }

@@ -124,6 +124,11 @@ impl Election {
 
     /// The process that holds the duty, if one is known.
     pub(crate) fn leader(&self) -> Option<ProcessId> {
+        debug_assert!(self.state != State::Leading || self.leader == Some(self.me), "a leader names another one");
+        debug_assert!(
+            self.state != State::Elected || self.leader != Some(self.me),
+            "a winner claims without the epoch"
+        );
         self.leader
     }
 

@@ -59,6 +59,7 @@ impl Primary {
     /// Acknowledges a write with the number of copies that it has now.
     pub(super) fn acknowledge(&mut self, ack: PendingAck, out: &mut Outputs) {
         let PendingAck { client, number, accepted, level, result, .. } = ack;
+        debug_assert!(self.progress.own().holds(accepted.entry), "a write is acknowledged before it is durable");
         let copies = self.progress.count(accepted.entry);
         let written = Written { accepted, copies, ack: level, host: self.settings.host };
         match result {

@@ -209,6 +209,7 @@ impl ReplicaProgress {
                 self.high_watermark.raise(origin, self.held_by(need, origin, own));
             }
         }
+        debug_assert!(self.own.covers(&self.high_watermark), "readers see more than this host holds");
     }
 
     /// The highest sequence number of `origin` that `need` hosts hold, of which this host must be one.
