@@ -220,7 +220,7 @@ impl<D: Destination> Writer<'_, D> {
                 Err(UploadError::Later(reason) | UploadError::Fatal(reason)) => return Err(Error::Failed(reason)),
             }
         }
-        let outcome = self.publish(old, (id, time), &uploads, &mut changes).await;
+        let outcome = self.publish(old, id, time, &uploads, &mut changes).await;
         for upload in &uploads {
             // Otherwise it expires in a day.
             let _ = self.client.end_upload(upload.files.id).await;
@@ -234,7 +234,8 @@ impl<D: Destination> Writer<'_, D> {
     async fn publish(
         &self,
         old: &OldPost,
-        (id, time): (PostId, Wall),
+        id: PostId,
+        time: Wall,
         uploads: &[Attachment],
         changes: &mut Vec<String>,
     ) -> Result<Outcome, Error> {

@@ -18,9 +18,7 @@ use crate::time::Hlc;
 pub use entry::{EntryId, Epoch, Origin, Seq};
 #[doc(hidden)]
 pub use name::is_word;
-pub use name::{
-    Hashtag, HostId, InvalidName, KeyHash, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName,
-};
+pub use name::{Hashtag, HostId, InvalidName, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName};
 pub use vector::VersionVector;
 
 /// The entries that a client has seen. Its reads and writes wait until the serving host holds them.

@@ -100,7 +100,7 @@ impl Barrier {
         let mut reached = Reached::default();
         for host in hosts {
             let has_arrived = goals.get(&host.name).map(|goal| {
-                let holds = |own: &HostStatus| has_all((&own.vector, own.entries), (&goal.vector, goal.entries));
+                let holds = |own: &HostStatus| has_all(&own.vector, own.entries, &goal.vector, goal.entries);
                 match self.target {
                     Target::Session => seen.covers(&goal.vector),
                     Target::Host(name) => hosts.iter().any(|one| one.name == name && holds(one)),
@@ -156,7 +156,7 @@ impl Client {
 
 /// Whether one host has all entries of another, given each one's vector and count of entries. A heartbeat leaves origins
 /// out of a long vector, and then only the count covers those.
-fn has_all((own, own_count): (&VersionVector, u64), (other, other_count): (&VersionVector, u64)) -> bool {
+fn has_all(own: &VersionVector, own_count: u64, other: &VersionVector, other_count: u64) -> bool {
     let is_shortened = own.iter().fold(0_u64, |sum, (_, seq)| sum.saturating_add(seq.0)) < own_count;
     own_count >= other_count
         && other.iter().all(|(origin, seq)| own.get(origin) >= seq || (is_shortened && own.get(origin).0 == 0))
@@ -185,7 +185,7 @@ mod tests {
             let origin = |incarnation| Origin { host: "a".parse().unwrap(), incarnation };
             (1..).zip(seqs).filter(|(_, seq)| *seq > 0).map(|(number, seq)| (origin(number), Seq(seq))).collect()
         };
-        let covers = |own, count| has_all((&vector(own), count), (&vector([5, 3]), 8));
+        let covers = |own, count| has_all(&vector(own), count, &vector([5, 3]), 8);
         assert!(covers([5, 3], 8) && covers([6, 9], 15));
         assert!(!covers([0, 0], 0) && !covers([4, 9], 13) && !covers([0, 9], 9));
         assert!(covers([0, 3], 8) && !covers([0, 3], 7), "a shortened vector");

@@ -337,7 +337,7 @@ impl Session {
         self.wrong_key.take_if(|of| *of == process);
         match frame {
             ServerFrame::Hello { versions, process: named, host } => {
-                match self.cx.connections.on_hello(at, id, versions, (named, host)) {
+                match self.cx.connections.on_hello(at, id, versions, named, host) {
                     Ok(()) if self.cx.connections.get(id).is_some_and(|conn| conn.is_late()) => {
                         self.cx.cluster.clear_failures(process);
                     }

@@ -5,7 +5,7 @@ use crate::handle::Client;
 use crate::v2::write::take_written;
 use crate::v2::{self, Operation, Scope, WriteRequest};
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::{KeyHash, RequestId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_protocol::wire::client::{RequestBody, Written};
 use gaggle_protocol::wire::v1::write::WriteOp;
 
@@ -47,7 +47,7 @@ impl Client {
     }
 
     /// Revokes the key that this client uses.
-    pub async fn revoke_own(&self, key: KeyHash) -> Result<(), ClientError> {
+    pub async fn revoke_own(&self, key: UserId) -> Result<(), ClientError> {
         // The response to an earlier attempt may have been lost.
         self.unrestricted().write_unless(ErrorCode::NotRegistered, Operation::revoke_device(key)).await
     }

@@ -57,7 +57,8 @@ impl TopologyFile {
         let is_renamed = |host: &&HostStatus| {
             host.processes.iter().any(|one| self.topology.renames(host.name, (one.id, one.addr), runs))
         };
-        let (file, host) = (self.shown(), status.hosts.iter().find(is_renamed).map(|host| host.name.to_string()));
+        let file = self.shown();
+        let host = status.hosts.iter().find(is_renamed).map(|host| host.name.to_string());
         if let Some(name) = host.or((self.topology.cluster != status.cluster).then(|| status.cluster.clone())) {
             return Some(format!("{file} renames {name}: restore the old name, or its processes cannot restart"));
         }
@@ -90,7 +91,8 @@ impl TopologyFile {
 
     /// An alarm for each host with a missing public key. Such a host appears to be down from this machine.
     fn missing_keys(&self) -> Vec<String> {
-        let (known, certs) = (self.public_keys(), shown(&self.certs()));
+        let known = self.public_keys();
+        let certs = shown(&self.certs());
         let alarm = |host: &HostSpec| {
             let missing = host.processes.iter().filter(|process| !known.contains_key(&process.id));
             let files = missing.map(|process| format!("{}.pub", process.id)).collect::<Vec<_>>().join(", ");

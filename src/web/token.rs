@@ -8,7 +8,7 @@ use data_encoding::{BASE32_NOPAD, BASE64URL_NOPAD};
 
 use crate::error::{ApiError, ApiResult};
 use crate::scopes::Scopes;
-use gaggle_base::id::{KeyHash, PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_client::{random_bytes, read_code, token_key};
 
 /// The prefix that marks the token of a sign-up.
@@ -101,7 +101,7 @@ impl Token {
 }
 
 /// The id of the app with this client secret.
-pub fn app_of_secret(secret: &str) -> KeyHash {
+pub fn app_of_secret(secret: &str) -> UserId {
     UserId::of(&token_key(secret))
 }
 

@@ -377,13 +377,10 @@ impl UserName {
 pub struct PublicKey(pub [u8; 32]);
 
 /// An account's id: the first 16 bytes of the BLAKE3 hash of its public key.
+///
+/// The hashes that identify jobs, invites, reports and devices have this type too, as in `RecordKey::Id`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 pub struct UserId(pub [u8; 16]);
-
-/// The hash that identifies something other than an account, such as a job, an invite, a report or a device.
-///
-/// It has the type of an account's id, because released signatures such as `RecordKey::Id` do.
-pub type KeyHash = UserId;
 
 impl UserId {
     /// The author of entries that no user requested.

@@ -287,7 +287,8 @@ impl Connections {
         at: Instant,
         id: ConnId,
         purpose: Purpose,
-        (token, ask): (SessionToken, Ask),
+        token: SessionToken,
+        ask: Ask,
         out: &mut Outputs,
     ) {
         let Some(conn) = self.all.get_mut(&id) else { return };
@@ -319,7 +320,8 @@ impl Connections {
         at: Instant,
         id: ConnId,
         versions: Versions,
-        (process, host): (ProcessId, HostId),
+        process: ProcessId,
+        host: HostId,
     ) -> Result<(), Trouble> {
         let Some(conn) = self.all.get_mut(&id) else { return Ok(()) };
         let Some(version) = versions.common(Versions::OURS) else {

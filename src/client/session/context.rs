@@ -38,7 +38,7 @@ impl Context {
     }
 
     pub(super) fn send(&mut self, id: ConnId, purpose: Purpose, token: SessionToken, ask: impl Into<Ask>) {
-        self.connections.send(self.at, id, purpose, (token, ask.into()), &mut self.out);
+        self.connections.send(self.at, id, purpose, token, ask.into(), &mut self.out);
     }
 
     pub(super) fn probe(&mut self, id: ConnId) {

@@ -4,7 +4,7 @@ use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value};
@@ -21,7 +21,7 @@ const PARTS_AT_ONCE: usize = limits::CLIENT_BODY_BYTES_MAX / (2 * size_of::<User
 #[doc(hidden)]
 impl Client {
     /// Stores an action, unless one has this id. It has no effect before its list is complete, and then any gateway runs it.
-    pub async fn start_bulk(&self, id: KeyHash, mut order: BulkOrder, accounts: &[UserId]) -> Result<(), ClientError> {
+    pub async fn start_bulk(&self, id: UserId, mut order: BulkOrder, accounts: &[UserId]) -> Result<(), ClientError> {
         let total = u32::try_from(accounts.len()).ok().filter(|_| accounts.len() <= ACCOUNTS_MAX).ok_or_else(|| {
             Refusal::new(ErrorCode::BadRequest, format!("a bulk action can have at most {ACCOUNTS_MAX} accounts"))
         })?;
@@ -58,14 +58,14 @@ impl Client {
     }
 
     /// Stores the decision to undo an action, which need not be finished.
-    pub async fn undo_bulk(&self, id: KeyHash, by: Option<UserId>) -> Result<(), ClientError> {
+    pub async fn undo_bulk(&self, id: UserId, by: Option<UserId>) -> Result<(), ClientError> {
         let event = Event { by, ..Event::new("undo_bulk_action").detail(id.to_string()) };
         let op = Operation::set(Collection::BulkUndo, RecordKey::Id(id), Value::of(&BulkUndo { by }));
         self.moderate(vec![event], vec![op]).await.map(drop)
     }
 
     /// Does what remains of an action or its undo. Each part waits for its replicas, so replication keeps up.
-    pub async fn run_bulk(&self, id: KeyHash) -> Result<(), ClientError> {
+    pub async fn run_bulk(&self, id: UserId) -> Result<(), ClientError> {
         while self.perform(Action::AdvanceBulk(id)).await?.has_more {}
         Ok(())
     }

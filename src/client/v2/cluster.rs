@@ -4,7 +4,7 @@ use super::handle::Client;
 use crate::error::ClientError;
 use crate::handle;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -31,29 +31,21 @@ impl handle::Client {
 impl Client {
     /// Writes a record, and waits for every reachable host.
     #[doc(hidden)]
-    pub async fn put_record<T: OperatorRecord>(&self, key: KeyHash, value: &T) -> Result<Written, ClientError> {
+    pub async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
         self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
     }
 
     /// The value of one record of a small collection.
     #[doc(hidden)]
-    pub async fn record<T: OperatorRecord>(&self, key: KeyHash) -> Result<Option<T>, ClientError> {
+    pub async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
-    }
-
-    /// The values of all records of a type; none if the server is too old to know it.
-    #[doc(hidden)]
-    pub async fn values_if_supported<T: OperatorRecord>(&self) -> Result<Vec<T>, ClientError> {
-        match self.records::<T>().await {
-            Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => Ok(Vec::new()),
-            records => Ok(records?.into_iter().map(|record| record.value).collect()),
-        }
     }
 
     /// All records of a type, by ascending key.
     #[doc(hidden)]
     pub async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
-        let (mut all, mut after) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut after = None;
         loop {
             let (found, next) = match self.read(reads::records::of_cluster(T::COLLECTION, after)).await {
                 // A version 4 server cannot decode the query.

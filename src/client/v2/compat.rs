@@ -21,7 +21,7 @@ use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::posts::quote::QuotePolicy;
-use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::record::{OperatorRecord, Record, RecordKey, Value};
 use gaggle_protocol::model::requests::command::{Action, Outcome, PostRef, ProfileUpdate};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Timeline;
@@ -42,6 +42,15 @@ pub fn if_upgraded<T>(result: Result<T, ClientError>) -> Result<Option<T>, Clien
 }
 
 impl Client {
+    /// The values of all records of a type; none if the server is too old to know it.
+    #[doc(hidden)]
+    pub async fn values_if_supported<T: OperatorRecord>(&self) -> Result<Vec<T>, ClientError> {
+        match self.records::<T>().await {
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => Ok(Vec::new()),
+            records => Ok(records?.into_iter().map(|record| record.value).collect()),
+        }
+    }
+
     /// Whether the cluster has a [capability](gaggle_base::capability) of version 10 or later. Earlier releases do not report
     /// their version. It only rises, so this asks the primary only until the result has been `true` once.
     #[doc(hidden)]

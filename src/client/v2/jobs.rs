@@ -4,7 +4,7 @@ use super::compat::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::{KeyHash, UserId, VersionVector};
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::cluster::alert::Incident;
 use gaggle_protocol::model::collection::Collection;
@@ -73,7 +73,7 @@ impl Client {
 
     /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
     #[doc(hidden)]
-    pub async fn remove_scheduled(&self, key: KeyHash, post: &ScheduledPost) -> Result<(), ClientError> {
+    pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
         let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
         self.write_all(
             media.chain([Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off)]).collect(),

@@ -136,10 +136,13 @@ pub struct Node {
 impl Node {
     /// Creates a node without duties or peers. Panics if the process is not in the topology.
     pub fn new(config: NodeConfig, now: Now) -> Self {
-        let (me, topology, at) = (config.me, &config.topology, now.mono);
+        let me = config.me;
+        let topology = &config.topology;
+        let at = now.mono;
         #[expect(clippy::panic, reason = "the caller must name a process of the topology")]
         let Some(process) = topology.process(me) else { panic!("{me} is not in the topology") };
-        let (host, role) = (process.host, process.role);
+        let host = process.host;
+        let role = process.role;
         let masters = topology.processes().filter(|other| other.role == Role::Master && other.host != host);
         let remote_masters = masters.filter(|_| role == Role::Master).map(|master| master.id).collect();
         let others = topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != host).collect();
@@ -244,7 +247,9 @@ impl Node {
 
     /// The node's current duties and epoch.
     pub fn snapshot(&self) -> NodeStatus {
-        let (me, host, duties) = (self.config.me, self.host, self.held_duties());
+        let me = self.config.me;
+        let host = self.host;
+        let duties = self.held_duties();
         NodeStatus { me, host, duties, epoch: self.duties.epoch() }
     }
 
@@ -281,10 +286,10 @@ impl Node {
             Input::Client { client, request } => self.on_request(now, client, request, None, out),
             Input::Act { client, request, terms } => self.on_request(now, client, request, Some(terms), out),
             Input::FeedOpened { client, feed, list, token, since } => {
-                self.on_feed(now, client, (feed, list.into()), (token, since), out)
+                self.on_feed(now, client, feed, list.into(), (token, since), out)
             }
             Input::StreamOpened { client, feed, key, kind, token, since } => {
-                self.on_feed(now, client, (feed, StreamRequest { key, kind, scope: Scope::All }), (token, since), out);
+                self.on_feed(now, client, feed, StreamRequest { key, kind, scope: Scope::All }, (token, since), out);
             }
             Input::FeedWritten { feed } => {
                 if let Some(primary) = self.serving.primary_mut() {
@@ -314,15 +319,15 @@ impl Node {
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),
             Input::QueryDone { client, number, epoch, result } => {
-                self.on_query_done(now, client, number, (epoch, result.map(Response::Answer)), out);
+                self.on_query_done(now, client, number, epoch, result.map(Response::Answer), out);
             }
             Input::Evaluated { client, number, epoch, result } => {
-                self.on_query_done(now, client, number, (epoch, result.map(Response::Queried)), out);
+                self.on_query_done(now, client, number, epoch, result.map(Response::Queried), out);
             }
             Input::FeedsRead { read, epoch, result } => {
-                self.on_streams_read(now, read, (epoch, result.map(step_from_v1)), out)
+                self.on_streams_read(now, read, epoch, result.map(|(steps, cursor)| step_from_v1(steps, cursor)), out)
             }
-            Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, (epoch, result), out),
+            Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, epoch, result, out),
             Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
             Input::Upkeep(upkeep) => self.on_upkeep(now, upkeep, out),
             Input::Damaged => self.reports.on_damaged(),
@@ -489,7 +494,8 @@ impl Node {
         match result {
             Ok(mut committed) => {
                 let Some(primary) = self.serving.primary() else { return };
-                let (was_full, bytes) = (!primary.is_writable(), committed.store_state.disk.used);
+                let was_full = !primary.is_writable();
+                let bytes = committed.store_state.disk.used;
                 let made = committed.made.take();
                 self.hlc = self.hlc.max(committed.store_state.hlc);
                 clock_correction::record_events(&committed.outcomes, out);

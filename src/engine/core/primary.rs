@@ -513,7 +513,8 @@ impl Primary {
     pub(crate) fn handle_sender(
         &mut self,
         now: Instant,
-        (relay, host): (ProcessId, HostId),
+        relay: ProcessId,
+        host: HostId,
         stream: u64,
         message: SenderMessage,
         out: &mut Outputs,
@@ -523,7 +524,7 @@ impl Primary {
             return self.receiver.close_all(out);
         }
         if self.store_state.version >= capability::REPAIR {
-            self.forks.on_message(now, (relay, host), &message, &self.store_state.vector, out);
+            self.forks.on_message(now, relay, host, &message, &self.store_state.vector, out);
         }
         self.receiver.handle_message(now, (relay, host), stream, message, &mut self.writer, out);
     }

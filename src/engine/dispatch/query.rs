@@ -27,7 +27,7 @@ use crate::social::{
 use crate::tasks;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{KeyHash, UserId, VersionVector};
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
@@ -44,7 +44,7 @@ use gaggle_protocol::unknown_variant;
 #[non_exhaustive]
 pub struct QueryRequest {
     /// The hash of the key that the caller proved.
-    pub key: KeyHash,
+    pub key: UserId,
     /// The query.
     pub query: Query,
     /// Which posts the caller can handle.
@@ -77,7 +77,7 @@ impl Cached for Authenticated {
 
 impl QueryRequest {
     /// A query of a caller that can handle all posts.
-    pub(crate) fn new(key: KeyHash, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
+    pub(crate) fn new(key: UserId, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
         Self {
             key,
             query,
@@ -245,7 +245,7 @@ pub(crate) fn read_record(
     })
 }
 
-fn read_app(view: View<'_>, app: KeyHash) -> Result<Value, Refusal> {
+fn read_app(view: View<'_>, app: UserId) -> Result<Value, Refusal> {
     let value = Some(view.value(app, Collection::App, &RecordKey::Own)).filter(|value| *value != Value::Off);
     value.ok_or_else(|| Refusal::new(ErrorCode::UnknownUser, "no app has this id"))
 }

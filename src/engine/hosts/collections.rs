@@ -1,4 +1,9 @@
 //! The cluster's members, settings, certificates and incidents.
+//!
+//! A declaration names the collection, its keys, its values, who writes it and who reads it. The first one says that each
+//! record of `HostMember` has an opaque id as its key and a `Member` as its value, that only operators write it, and that
+//! only the cluster's processes and operators read it. The verbs are for messages. With `ConfiguresHosts`, not even an
+//! admin's account may write it.
 
 use crate::social::declaration::prelude::*;
 use gaggle_base::topology::shared::Setting;

@@ -31,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::turns::Backoff;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -88,9 +88,9 @@ pub enum Attempt {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Progress {
     /// No server waits for this activity any more.
-    Finished(KeyHash),
+    Finished(UserId),
     /// The servers in the value still do.
-    Delayed(KeyHash, Box<Outgoing>),
+    Delayed(UserId, Box<Outgoing>),
     Status(ServerId, ServerStatus),
 }
 
@@ -102,7 +102,7 @@ impl Progress {
 
     /// Its operations. Any prefix of them leaves the activity in the store, unless it is finished.
     pub fn operations(&self) -> Vec<Operation> {
-        let set = |collection, key: KeyHash, value| Operation::set(collection, RecordKey::Id(key), value);
+        let set = |collection, key: UserId, value| Operation::set(collection, RecordKey::Id(key), value);
         match self {
             Self::Finished(key) => {
                 vec![set(Collection::Outbox, *key, Value::Off), set(Collection::Delayed, *key, Value::Off)]
@@ -125,7 +125,7 @@ struct Item {
 }
 
 /// A place in a queue: how often the activity has let the others pass, and its key.
-type Place = (u32, KeyHash);
+type Place = (u32, UserId);
 
 /// A sender whose last activity a server has rejected.
 #[derive(Debug)]
@@ -191,7 +191,7 @@ impl Server {
     }
 
     /// The activities that are queued again later, such as all but the last edit of a post.
-    fn repeats(&self, items: &BTreeMap<KeyHash, Item>) -> Vec<Place> {
+    fn repeats(&self, items: &BTreeMap<UserId, Item>) -> Vec<Place> {
         let mut seen = BTreeSet::new();
         let mut is_repeat = |Item { outgoing, .. }: &Item| {
             !seen.insert((
@@ -205,7 +205,7 @@ impl Server {
     }
 
     /// Whether an activity is among the first of its queue.
-    fn needs_soon(&self, key: KeyHash) -> bool {
+    fn needs_soon(&self, key: UserId) -> bool {
         self.sending.iter().chain(self.queue.keys().take(QUEUE_KEPT)).any(|(_, queued)| *queued == key)
     }
 
@@ -231,13 +231,13 @@ fn after(time: Wall, pause: Duration) -> Wall {
 /// The state of the gateway that delivers.
 #[derive(Debug)]
 pub struct Deliveries {
-    items: BTreeMap<KeyHash, Item>,
+    items: BTreeMap<UserId, Item>,
     servers: BTreeMap<ServerId, Server>,
     /// For each class, the servers that have work and no request under way, by the time of their next attempt.
     ready: [BTreeSet<(Wall, ServerId)>; 2],
     sending: [usize; 2],
     /// The activities with a `write_at`.
-    unstored: BTreeSet<(Wall, KeyHash)>,
+    unstored: BTreeSet<(Wall, UserId)>,
     /// The entries of all queues.
     queued: usize,
     load_max: usize,
@@ -272,19 +272,19 @@ impl Deliveries {
     }
 
     /// An activity that has been added, and is not finished in the store.
-    pub fn get(&self, key: KeyHash) -> Option<&Outgoing> {
+    pub fn get(&self, key: UserId) -> Option<&Outgoing> {
         self.items.get(&key).map(|item| &item.outgoing)
     }
 
     /// Adds an activity of the outbox, for these servers. If it is known as a delayed one, only its removal is repeated.
-    pub fn add_new(&mut self, now: Wall, key: KeyHash, outgoing: Outgoing, servers: BTreeSet<ServerId>) {
+    pub fn add_new(&mut self, now: Wall, key: UserId, outgoing: Outgoing, servers: BTreeSet<ServerId>) {
         self.add(key, outgoing, servers);
         let is_finished = self.items.get(&key).is_some_and(|item| item.waiting.is_empty());
         self.write_by(key, if is_finished { now } else { after(now, DELAY_AFTER) });
     }
 
     /// Adds a delayed activity. After a takeover these come first, to keep the order.
-    pub fn add_delayed(&mut self, key: KeyHash, mut outgoing: Outgoing) {
+    pub fn add_delayed(&mut self, key: UserId, mut outgoing: Outgoing) {
         let servers = outgoing.servers.take().unwrap_or_default();
         let has_few = |id: &ServerId| self.servers.get(id).is_none_or(|server| server.queue.len() < QUEUE_KEPT);
         if !self.is_full() || servers.iter().any(has_few) {
@@ -292,7 +292,7 @@ impl Deliveries {
         }
     }
 
-    fn add(&mut self, key: KeyHash, outgoing: Outgoing, waiting: BTreeSet<ServerId>) {
+    fn add(&mut self, key: UserId, outgoing: Outgoing, waiting: BTreeSet<ServerId>) {
         if self.items.contains_key(&key) {
             return;
         }
@@ -316,7 +316,7 @@ impl Deliveries {
     }
 
     /// Starts an attempt, if one is due. Each must be ended with [`Self::finish`].
-    pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, KeyHash)> {
+    pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, UserId)> {
         // A time beyond the longest pause was set while the clock was ahead.
         let is_due = |(at, _): &&(Wall, ServerId)| *at <= now || *at > after(now, PAUSE_LIMIT);
         let due = |class: usize| self.ready[class].first().filter(is_due).or(self.ready[class].last().filter(is_due));
@@ -366,7 +366,7 @@ impl Deliveries {
                     (server.repeats(&self.items), after(now, Duration::from_secs(BACKOFF.max)));
             }
             Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {
-                ended = Self::fail(now, self.measured, server, (sent, sender), &attempt, &self.items)
+                ended = Self::fail(now, self.measured, server, sent, sender, &attempt, &self.items)
             }
         }
         for queued in &ended {
@@ -391,9 +391,10 @@ impl Deliveries {
         now: Wall,
         measured: Wall,
         server: &mut Server,
-        (sent, sender): (Place, UserId),
+        sent: Place,
+        sender: UserId,
         attempt: &Attempt,
-        items: &BTreeMap<KeyHash, Item>,
+        items: &BTreeMap<UserId, Item>,
     ) -> Vec<Place> {
         let asked = if let Attempt::Failed(_, Some(seconds)) = attempt { *seconds } else { 0 };
         let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
@@ -420,7 +421,7 @@ impl Deliveries {
         server.queue.iter().filter(is_hopeless).map(|(place, _)| *place).collect()
     }
 
-    fn write_by(&mut self, key: KeyHash, at: Wall) {
+    fn write_by(&mut self, key: UserId, at: Wall) {
         if let Some(item) = self.items.get_mut(&key).filter(|item| item.write_at.is_none_or(|planned| at < planned)) {
             if let Some(planned) = item.write_at.replace(at) {
                 self.unstored.remove(&(planned, key));
@@ -431,7 +432,7 @@ impl Deliveries {
 
     /// Up to `max` writes that are due. They are returned again until [`Self::stored`] confirms them.
     pub fn progress(&self, now: Wall, max: usize) -> Vec<Progress> {
-        let of_item = |(_, key): &(Wall, KeyHash)| {
+        let of_item = |(_, key): &(Wall, UserId)| {
             let Item { outgoing, waiting, .. } = self.items.get(key)?;
             if waiting.is_empty() {
                 return Some(Progress::Finished(*key));

@@ -24,7 +24,7 @@ use crate::social::tables::view::View;
 use crate::tasks;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{EntryId, Epoch, KeyHash, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -69,7 +69,7 @@ struct Host {
 
 /// What the user did with a post, whose text is its index.
 struct Intent {
-    key: KeyHash,
+    key: UserId,
     /// The earliest time that it ever had.
     earliest: Wall,
     is_cancelled: bool,
@@ -108,7 +108,7 @@ fn scheduler(host: usize) -> Scheduler {
     Scheduler::new(Turns { me: gateways[host], gateways })
 }
 
-fn set(key: KeyHash, value: Value) -> Operation {
+fn set(key: UserId, value: Value) -> Operation {
     Operation::set(Collection::ScheduledPost, RecordKey::Id(key), value)
 }
 
@@ -125,7 +125,7 @@ impl Host {
     }
 
     /// `None` if the host has never heard of it, and `Some(None)` if it is removed.
-    fn scheduled(&self, key: KeyHash) -> Option<Option<ScheduledPost>> {
+    fn scheduled(&self, key: UserId) -> Option<Option<ScheduledPost>> {
         let found = View::new(&self.rows, &self.held()).record(owner(), Collection::ScheduledPost, &RecordKey::Id(key));
         found.map(|(_, row)| row.record.value.get())
     }

@@ -47,7 +47,9 @@ pub struct Carved<P> {
 impl<P: Payload> Carved<P> {
     /// Rebuilds up to `bytes_max` of the requests from a key on. `scan` visits all intact rows, and runs up to twice.
     pub fn read(scan: &dyn Fn(&mut VisitRow<'_>), from: &[u8], wanted: Wanted<'_>, bytes_max: usize) -> Self {
-        let (rows, from, vector) = (Tables::default(), from.to_vec(), VersionVector::new());
+        let rows = Tables::default();
+        let from = from.to_vec();
+        let vector = VersionVector::new();
         let mut carved = Self { rows, from, next: None, vector, bytes_max, payload: PhantomData };
         scan(&mut |table, key, value| {
             if table == Table::Meta && key == meta::TRIM && rows::decode(value) > Some(meta::trim(&carved.rows)) {
@@ -79,7 +81,7 @@ impl<P: Payload> Carved<P> {
     /// the next chunk may begin outside it.
     pub fn chunk(&self, at: &[u8], bytes_max: usize, replica: Option<&dyn Rows>) -> Chunk {
         let trim = meta::trim(&self.rows);
-        let chunk = snapshot::read_range::<P>(&self.rows, (at, &[]), bytes_max, |key, value| {
+        let chunk = snapshot::read_range::<P>(&self.rows, at, &[], bytes_max, |key, value| {
             let known = snapshot::read_request::<P>(&self.rows, None, key, value)?;
             let row = &known.row;
             let is_gone = row.is_deleted() || row.entries.first().is_none_or(|first| first.hlc < trim);
@@ -91,7 +93,7 @@ impl<P: Payload> Carved<P> {
 
     /// A snapshot without requests, after which all entries of the store count as held.
     pub fn last_part(&self) -> Part {
-        let bytes = snapshot::read_range::<P>(&self.rows, (&[], &[]), 0, |_, _| None).bytes;
+        let bytes = snapshot::read_range::<P>(&self.rows, &[], &[], 0, |_, _| None).bytes;
         Part { at: Vec::new(), bytes, next: None, vector: self.vector.clone() }
     }
 
@@ -153,7 +155,8 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
     match entry.payload.action() {
         MergeAction::Effect => Some((keys::request(entry.user, &entry.request), RequestRow::of(&entry))),
         MergeAction::Revise(user, request, change) => {
-            let (carrier, change) = (entry::carrier(&entry), change.clone());
+            let carrier = entry::carrier(&entry);
+            let change = change.clone();
             let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
             Some((keys::request(user, request), RequestRow::of_revisions(vec![revision])))
         }
@@ -165,7 +168,8 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
 fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) -> bool {
     let Some((user, id)) = keys::parse_request(key) else { return false };
     let Some(row) = &erasure::remainder(replica, &id, row.clone()) else { return false };
-    let (trim, lifetime) = (meta::trim(replica), row.lifetime());
+    let trim = meta::trim(replica);
+    let lifetime = row.lifetime();
     let is_new = RequestRow::<P>::get(replica, user, &id).is_none_or(|old| {
         if old.lifetime() != lifetime {
             return old.lifetime() < lifetime;

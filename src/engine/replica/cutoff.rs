@@ -83,7 +83,7 @@ pub(super) fn is_void<P: Payload>(
     }
     match row.payload.as_ref().and_then(P::cutoff_scope) {
         Some(Scope::Entries(set)) => {
-            set.stored::<P>(rows).iter().any(|(other, stored)| replaces((other, stored), (id, &set)))
+            set.stored::<P>(rows).iter().any(|(other, stored)| replaces(other, stored, id, &set))
         }
         Some(scope) => id.uuid().is_none_or(|id| Some(id) < scope.cutoff::<P>(rows)),
         None => row.kind == P::OVERWRITING && Scope::Writes(user, row.subject.clone()).has_passed::<P>(rows, id),
@@ -91,7 +91,7 @@ pub(super) fn is_void<P: Payload>(
 }
 
 /// Whether the first set supersedes the second: it is a superset, or is equal and has the higher id.
-fn replaces((id, set): (&RequestId, &EntrySet), (other_id, other): (&RequestId, &EntrySet)) -> bool {
+fn replaces(id: &RequestId, set: &EntrySet, other_id: &RequestId, other: &EntrySet) -> bool {
     set.covers(other) && (!other.covers(set) || id > other_id)
 }
 
@@ -109,7 +109,7 @@ pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &Req
     }
     match scope {
         Scope::Entries(set) => {
-            let replaced = set.stored::<P>(rows).into_iter().filter(|(id, old)| replaces((cutoff, set), (id, old)));
+            let replaced = set.stored::<P>(rows).into_iter().filter(|(id, old)| replaces(cutoff, set, id, old));
             found.extend(replaced.map(|(id, _)| (owner, id)));
         }
         Scope::Writes(user, subject) => each_write::<P>(rows, &[&user.0[..], subject].concat(), |id| {

@@ -205,7 +205,7 @@ pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Opti
     let cut = meta::cut(rows);
     let lane = hlc.0 % u64::from(Origin::LANES);
     upto.iter().filter(|(origin, _)| u64::from(origin.lane()) == lane).find_map(|(origin, last)| {
-        let seq = first_from(rows, origin, (cut.get(origin), last), hlc);
+        let seq = first_from(rows, origin, cut.get(origin), last, hlc);
         let (found, bytes) = stored(rows, EntryId { origin, seq })?;
         entry::decode(&bytes).ok().filter(|_| found == hlc)
     })
@@ -213,7 +213,7 @@ pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Opti
 
 /// The first entry after `cut` with a timestamp of at least `clock`. Timestamps rise with sequence numbers, so this is
 /// a binary search.
-fn first_from(rows: &dyn Rows, origin: Origin, (cut, last): (Seq, Seq), clock: Hlc) -> Seq {
+fn first_from(rows: &dyn Rows, origin: Origin, cut: Seq, last: Seq, clock: Hlc) -> Seq {
     let mut positions = cut.0 + 1..last.0 + 1;
     while !positions.is_empty() {
         // The first entry is tried first, because the times of an import usually precede the whole log.
@@ -230,7 +230,7 @@ fn first_from(rows: &dyn Rows, origin: Origin, (cut, last): (Seq, Seq), clock: H
 /// The sequence number of an origin's last entry before `clock`, or `None` if that part of the log is truncated.
 pub(crate) fn held_before(rows: &dyn Rows, origin: Origin, last: Seq, clock: Hlc) -> Option<Seq> {
     let cut = meta::cut(rows).get(origin);
-    let next = first_from(rows, origin, (cut, last), clock);
+    let next = first_from(rows, origin, cut, last, clock);
     (cut == Seq::ZERO || next > cut.next()).then(|| Seq(next.0 - 1))
 }
 

@@ -75,13 +75,14 @@ impl<'a> Memo<'a> {
     where
         V: Cached + Clone + PartialEq + Debug,
     {
-        self.get_with((rows, key), |kept: &V| Some(kept.clone()), make, |value| Some(value.clone()))
+        self.get_with(rows, key, |kept: &V| Some(kept.clone()), make, |value| Some(value.clone()))
     }
 
     /// [`Self::get`] for a result that `keep` may decline to keep, and `reuse` to reuse.
     pub(crate) fn get_with<K: Key, V: Cached, T: PartialEq + Debug>(
         &self,
-        (rows, key): (&dyn Rows, K),
+        rows: &dyn Rows,
+        key: K,
         reuse: impl Fn(&V) -> Option<T>,
         make: impl Fn(&dyn Rows) -> T,
         keep: impl FnOnce(&T) -> Option<V>,

@@ -175,7 +175,7 @@ impl Replica<'_> {
     fn fetch<P: Payload>(&self, span: &Span, shortest: Lifetime) -> Finding {
         let read =
             |key: &[u8], value: &[u8]| self.settled::<P>(key, value).filter(|one| one.row.lifetime() >= shortest);
-        let chunk = snapshot::read_range(self.rows, (&span.from, &span.to), limits::SNAPSHOT_BYTES_MAX, read);
+        let chunk = snapshot::read_range(self.rows, &span.from, &span.to, limits::SNAPSHOT_BYTES_MAX, read);
         Finding::Rows(chunk.bytes, chunk.next.map(|from| Span { from, to: span.to.clone() }))
     }
 

@@ -104,14 +104,14 @@ pub(super) struct KnownRequest<P: Payload> {
 /// Reads the chunk that begins at `at` (empty: the first).
 pub fn read_chunk<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize) -> Chunk {
     let held = meta::has_unheld(rows).then(|| meta::held(rows));
-    read_range::<P>(rows, (at, &[]), bytes_max, |key, value| read_request(rows, held.as_ref(), key, value))
+    read_range::<P>(rows, at, &[], bytes_max, |key, value| read_request(rows, held.as_ref(), key, value))
 }
 
 /// [`read_chunk`] without the requests of which `receiver` holds every entry. It trusts that vector as the log does, so
 /// the other branch of a fork is left to a [repair](super::repair).
 pub fn read_missed<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize, receiver: &VersionVector) -> Chunk {
     let held = meta::has_unheld(rows).then(|| meta::held(rows));
-    read_range::<P>(rows, (at, &[]), bytes_max, |key, value| {
+    read_range::<P>(rows, at, &[], bytes_max, |key, value| {
         // Before the payload is read, which is on another page.
         let is_missed = rows::decode::<RequestRow<P>>(value)?.carriers().any(|entry| !receiver.holds(entry.id()));
         if is_missed { read_request(rows, held.as_ref(), key, value) } else { None }
@@ -121,13 +121,15 @@ pub fn read_missed<P: Payload>(rows: &dyn Rows, at: &[u8], bytes_max: usize, rec
 /// Reads the first chunk of a range of keys. `read` decodes a row, or leaves it out.
 pub(super) fn read_range<P: Payload>(
     rows: &dyn Rows,
-    (from, to): (&[u8], &[u8]),
+    from: &[u8],
+    to: &[u8],
     bytes_max: usize,
     read: impl Fn(&[u8], &[u8]) -> Option<KnownRequest<P>>,
 ) -> Chunk {
     let trim = meta::trim(rows);
     let mut requests: Vec<KnownRequest<P>> = Vec::new();
-    let (mut bytes, mut scanned) = (0, 0);
+    let mut bytes = 0;
+    let mut scanned = 0;
     let mut next = None;
     rows.ascend(Table::Requests, from, to, &mut |key, value| {
         // Limit the scanned rows too, since `read` may skip a long run of them.

@@ -44,7 +44,7 @@ pub(crate) fn step<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta) -> Vec<
         Some(key) => meta.unheld.swept = key,
         None => meta.unheld = Unheld::default(),
     }
-    found.into_iter().filter_map(|(user, id, row)| keep_held(rows, meta.trim, held, (user, id), row)).collect()
+    found.into_iter().filter_map(|(user, id, row)| keep_held(rows, meta.trim, held, user, id, row)).collect()
 }
 
 /// Reduces a request to its held entries.
@@ -52,7 +52,8 @@ fn keep_held<P: Payload>(
     rows: &mut Digested<'_>,
     trim: Hlc,
     held: &VersionVector,
-    (user, id): (UserId, RequestId),
+    user: UserId,
+    id: RequestId,
     row: RequestRow<P>,
 ) -> Option<LostDelete<P>> {
     let row = row.with_payload(rows, user);

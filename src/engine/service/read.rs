@@ -107,7 +107,7 @@ pub(crate) fn step_into_v1((steps, cursor): (Vec<StreamStep>, VersionVector)) ->
 }
 
 /// The inverse of [`step_into_v1`].
-pub(crate) fn step_from_v1((steps, cursor): (Vec<FeedStep>, VersionVector)) -> (Vec<StreamStep>, VersionVector) {
+pub(crate) fn step_from_v1(steps: Vec<FeedStep>, cursor: VersionVector) -> (Vec<StreamStep>, VersionVector) {
     let events = |items: Vec<FeedItem>| items.into_iter().map(Into::into).collect();
     (steps.into_iter().map(|step| StreamStep { feed: step.feed, events: step.items.map(events) }).collect(), cursor)
 }

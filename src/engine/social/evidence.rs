@@ -10,7 +10,7 @@ use crate::social::moderation;
 use crate::social::tables::policy;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -21,7 +21,7 @@ use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_
 use gaggle_protocol::model::users::admin::{Report, Triage};
 
 /// The key of the evidence of a post. `report` is the key of the report's triage.
-pub fn key(report: KeyHash, post: &PostId) -> RecordKey {
+pub fn key(report: UserId, post: &PostId) -> RecordKey {
     RecordKey::Id(key_of([&report.0[..], &post.key()].concat()))
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
     posts.iter().filter_map(record).filter(is_storable).collect()
 }
 
-fn copy(cx: Context<'_>, report: KeyHash, post: &PostId) -> Option<Evidence> {
+fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
     let (created, row) = posts::find(cx.rows, post)?;
     let PostRow { text, reply_to, presentation, mut extension, .. } = PostRow::decode(&row)?;
     extension.replaced = None;
@@ -56,7 +56,7 @@ fn copy(cx: Context<'_>, report: KeyHash, post: &PostId) -> Option<Evidence> {
 }
 
 /// When the evidence of a report expires or has expired; `None` while the report is open.
-pub fn expiry(rows: &dyn Rows, report: KeyHash) -> Option<Wall> {
+pub fn expiry(rows: &dyn Rows, report: UserId) -> Option<Wall> {
     let mut expiry: Option<Wall> = None;
     for (at, value) in records::history(rows, operator_id(), Collection::ReportTriage, &RecordKey::Id(report)) {
         let at = dates::of(rows, at.hlc);

@@ -136,7 +136,7 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
 
 /// The records of the outbox for an entry, the follows that must end first, and the holds on the remote accounts that it names.
 pub(crate) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
-    let own = outbox::activities(cx, (entry.user, &entry.request), &entry.payload);
+    let own = outbox::activities(cx, entry.user, &entry.request, &entry.payload);
     let rejected = rejections::before(cx, entry, &own);
     let all = Vec::from_iter(rejected.iter().map(|follow| follow.activity(cx.wall)).chain(own));
     let ended = rejected.iter().flat_map(|follow| follow.records(cx.rows, cx.wall)).map(|(owner, record)| {

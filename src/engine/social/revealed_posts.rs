@@ -16,7 +16,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{exclusions, lists, posts};
-use gaggle_base::id::{KeyHash, RequestId, UserId, VersionVector};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
@@ -75,12 +75,7 @@ pub(crate) fn by_prerequisites(rows: &dyn Rows, held: &VersionVector, prerequisi
 }
 
 /// The writes that readers may have missed while these nodes of an author were lost.
-pub(crate) fn by_rebuilt_nodes(
-    rows: &dyn Rows,
-    held: &VersionVector,
-    author: UserId,
-    nodes: &[KeyHash],
-) -> Vec<Missed> {
+pub(crate) fn by_rebuilt_nodes(rows: &dyn Rows, held: &VersionVector, author: UserId, nodes: &[UserId]) -> Vec<Missed> {
     let arrivals =
         Vec::from_iter(nodes.iter().map(|hash| Arrival { part: Part::Node(*hash), at: None, known_at: None }));
     if arrivals.is_empty() { Vec::new() } else { hidden_without(rows, held, &[(author, arrivals)].into()) }
@@ -88,7 +83,7 @@ pub(crate) fn by_rebuilt_nodes(
 
 fn hidden_without(rows: &dyn Rows, held: &VersionVector, arrivals: &Arrivals) -> Vec<Missed> {
     let mut trees = BTreeMap::new();
-    let mut names = |root: KeyHash, part: &Part| match part {
+    let mut names = |root: UserId, part: &Part| match part {
         Part::Node(hash) => {
             let load = || exclusions::hashes(root, |hash| exclusions::node(rows, hash));
             trees.entry(root).or_insert_with(load).contains(hash)

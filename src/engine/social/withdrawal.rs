@@ -15,7 +15,7 @@ use crate::social::context::Context;
 use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::posts;
 use gaggle_base::capability;
-use gaggle_base::id::{KeyHash, Origin, RequestId, UserId};
+use gaggle_base::id::{Origin, RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{ScheduledPost, Task, scheduled_key};
@@ -34,11 +34,11 @@ const JOB_STEP: u64 = 2;
 pub(crate) struct Generations<'a> {
     rows: &'a dyn Rows,
     author: UserId,
-    key: KeyHash,
+    key: UserId,
 }
 
 impl<'a> Generations<'a> {
-    pub(crate) fn of(cx: Context<'a>, key: KeyHash) -> Self {
+    pub(crate) fn of(cx: Context<'a>, key: UserId) -> Self {
         Self { rows: cx.rows, author: cx.user, key }
     }
 

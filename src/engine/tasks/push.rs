@@ -11,7 +11,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{self, names};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -50,9 +50,9 @@ fn notified(view: View<'_>, entry: &Entry) -> BTreeSet<UserId> {
 }
 
 /// The keys of an account's newest subscriptions that existed at a time, and whose tokens are valid.
-pub(super) fn subscriptions(view: View<'_>, user: UserId, at: Hlc) -> Vec<KeyHash> {
+pub(super) fn subscriptions(view: View<'_>, user: UserId, at: Hlc) -> Vec<UserId> {
     let collection = Collection::PushSubscription;
-    let written = |key: KeyHash| {
+    let written = |key: UserId| {
         let (written, _) = view.record(user, collection, &RecordKey::Id(key))?;
         (written.hlc < at && devices::authenticate(view.rows, key).ok() == Some(user)).then_some((written, key))
     };

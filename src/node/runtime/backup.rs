@@ -20,7 +20,7 @@ use tempfile::NamedTempFile;
 use tokio_util::sync::CancellationToken;
 
 use super::clock::Clock;
-use super::notes::restore_draft;
+use super::missing_data::restore_draft;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use super::settings::{self, BucketUse};
@@ -240,7 +240,7 @@ fn write(
     let out = SparingFile::new(file, parent(path), &place.folder()).map_err(failed)?;
     let out = BufWriter::with_capacity(BUFFER_BYTES, out);
     let made = Clock::start().now().wall;
-    let written = write_backup_with_files(store, (&place.identity(), made), out, media, &|| cancel.is_cancelled());
+    let written = write_backup_with_files(store, &place.identity(), made, out, media, &|| cancel.is_cancelled());
     // Writing a backup also flushes it.
     written.map(drop).map_err(|error| BackupError::create(place, path, error))
 }

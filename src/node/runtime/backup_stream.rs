@@ -69,8 +69,7 @@ impl RowsSource {
             scope.spawn(|| {
                 let pipe = BufWriter::with_capacity(BUFFER_BYTES, pipe);
                 let (media, is_cancelled) = (Media::List(&mut needed), || cancel.is_cancelled());
-                written =
-                    write_backup_with_files(store, (&place.identity(), made), pipe, media, &is_cancelled).map(drop);
+                written = write_backup_with_files(store, &place.identity(), made, pipe, media, &is_cancelled).map(drop);
             });
             let reader =
                 BackupReader::open(BufReader::with_capacity(BUFFER_BYTES, Tee { input, out, failure: &mut failure }));

@@ -166,7 +166,7 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
         drop(shared.tasks.clone().spawn(async move {
             tokio::select! {
                 () = cancel.cancelled() => {}
-                () = serve_feed(&shared, caller, &multiplexer, permit, (send, recv)) => {}
+                () = serve_feed(&shared, caller, &multiplexer, permit, send, recv) => {}
             }
         }));
     }
@@ -178,7 +178,8 @@ async fn serve_feed(
     Caller { client, version, rank }: Caller,
     multiplexer: &Multiplexer,
     permit: Option<OwnedSemaphorePermit>,
-    (mut send, mut recv): (SendStream, RecvStream),
+    mut send: SendStream,
+    mut recv: RecvStream,
 ) {
     let Some(permit) = permit else {
         // Drop the subscription unread. It would otherwise stay in memory until the client reads the error.

@@ -33,6 +33,7 @@ mod inbound;
 mod inline_reads;
 mod lanes;
 mod links;
+mod missing_data;
 mod monitoring;
 mod multiplex;
 mod notes;
@@ -60,7 +61,9 @@ pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backu
 #[doc(hidden)]
 pub use backup_stream::{RowsBackup, RowsSource};
 #[doc(hidden)]
-pub use notes::{FIRST_INVITE, measured_time, relations, restore_draft};
+pub use missing_data::{FIRST_INVITE, relations, restore_draft};
+#[doc(hidden)]
+pub use notes::measured_time;
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 #[doc(hidden)]
 pub use process::run_node_with;

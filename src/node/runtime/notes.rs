@@ -1,72 +1,23 @@
 //! Keeps the notes beside a store that guard against deletion: its [suspicion](crate::files::suspicion) and its steady clock.
 
-use std::fs::{self, Permissions};
-use std::io;
-use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-
-use tempfile::TempDir;
+use std::{fs, io};
 
 use super::clock::sleep_until_beat;
 use super::place::HostPlace;
-use super::repair::host::held_by;
-use super::settings::read;
 use crate::files::disk;
-use crate::files::suspicion::{Finding, Sign};
-use crate::store::{DataFolder, LmdbStore};
+use crate::store::DataFolder;
 use gaggle_base::time::{Wall, micros};
-use gaggle_base::topology::Settings;
-use gaggle_engine::replica::position::{Position, Relation};
 use gaggle_net::LocalStatus;
 use gaggle_net::tasks::spawn_blocking;
-use gaggle_protocol::model::payload::Payload;
 
-/// The file in `certs` with the first user's invite. It exists from `gaggle init` until the new site has stored it.
-pub const FIRST_INVITE: &str = "private/first-invite";
-/// The start of the name of a restore's temporary folder.
-const RESTORE_DRAFT: &str = ".restore-";
 /// The note with the time of the steady clock.
 const MEASURED: &str = "measured-time";
 /// How far that note may fall behind. After a restart, things expire later by as much.
 const MEASURED_PRECISION: Duration = Duration::from_secs(60);
 /// The pause between two reads of the notes.
 const INTERVAL: Duration = Duration::from_secs(2);
-
-/// Notes that a store is empty although it should not be. Call it before the process can receive entries. Blocks.
-///
-/// With a hand-written topology, an empty folder is how a cluster begins, so only a killed restore counts there.
-pub(super) fn check_for_data(place: &HostPlace, settings: &Settings, store: &LmdbStore) -> io::Result<()> {
-    let (host, folder, suspicion) = (place.host, place.folder(), place.suspicion());
-    // Before the store is read, because a sibling may be moving the invite into it.
-    let is_new = place.base.join(&place.topology.certs).join(FIRST_INVITE).exists();
-    let is_known = DataFolder(folder.clone()).is_refilling() || suspicion.was_found(Sign::NoData);
-    if is_known || !held_by(store).is_some_and(|held| held.is_empty()) {
-        return Ok(());
-    }
-    let text = if folder.ancestors().take(2).any(|folder| !restore_drafts(folder).is_empty()) {
-        format!("a restore of {host} did not finish")
-    } else if settings.this_host.is_some() && !is_new {
-        format!("{host} found no data in {}", folder.display())
-    } else {
-        return Ok(());
-    };
-    tracing::warn!("{text}: it serves nobody until another host or an operator supplies the data");
-    suspicion.set(Sign::NoData, Some(&Finding::new(text, disk::now())))
-}
-
-/// The temporary folders of restores in a folder. A killed restore leaves its own behind.
-fn restore_drafts(folder: &Path) -> Vec<PathBuf> {
-    let all = fs::read_dir(folder).into_iter().flatten().flatten();
-    all.filter(|one| one.file_name().to_string_lossy().starts_with(RESTORE_DRAFT)).map(|one| one.path()).collect()
-}
-
-/// A private temporary folder for a restore. It replaces those of restores that were killed.
-pub fn restore_draft(folder: &Path) -> io::Result<TempDir> {
-    restore_drafts(folder).iter().try_for_each(fs::remove_dir_all)?;
-    tempfile::Builder::new().prefix(RESTORE_DRAFT).permissions(Permissions::from_mode(0o700)).tempdir_in(folder)
-}
 
 /// The time of a host's steady clock, as its processes last saved it. Blocks.
 pub fn measured_time(place: &HostPlace) -> Option<Wall> {
@@ -77,15 +28,18 @@ pub fn measured_time(place: &HostPlace) -> Option<Wall> {
 /// interrupts neither.
 pub(super) async fn keep(place: Arc<HostPlace>) {
     let status = LocalStatus::get();
+    let mut has_failed = false;
     loop {
         let (place, health) = (place.clone(), status.cluster().await);
         let round = spawn_blocking(move || {
             place.suspicion().report(status);
             health.map_or(Ok(()), |health| save_time(&place, health.steady.measured))
         });
-        if let Ok(Err(error)) = round.await {
-            tracing::debug!(%error, "cannot save the steady clock");
+        let failure = round.await.ok().and_then(Result::err);
+        if let Some(error) = failure.as_ref().filter(|_| !has_failed) {
+            tracing::warn!(%error, "cannot save the steady clock, so things will expire later after a restart");
         }
+        has_failed = failure.is_some();
         sleep_until_beat(INTERVAL).await;
     }
 }
@@ -98,10 +52,4 @@ fn save_time(place: &HostPlace, time: Wall) -> io::Result<()> {
         DataFolder(place.folder()).write_note(MEASURED, time.0.to_string().as_bytes())?;
     }
     Ok(())
-}
-
-/// What a host's store knows of each position. Its processes may run. Blocks.
-pub fn relations(place: &HostPlace, positions: &[Position]) -> io::Result<Vec<Relation>> {
-    let store = place.open_existing().map_err(io::Error::other)?;
-    read(&store, |rows| positions.iter().map(|position| position.relation::<Payload>(rows)).collect())
 }

@@ -132,7 +132,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     let process = LocalProcess::find(&options)?;
     gaggle_net::nat::add_host(&options.topology, &settings, process.host.id);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(start_error)?;
-    let result = runtime.block_on(run(&options, settings, (file, program.clone()), &process));
+    let result = runtime.block_on(run(&options, settings, file, program.clone(), &process));
     // Do not wait for threads: one may wait for a lock that is never released.
     runtime.shutdown_background();
     match result? {
@@ -203,7 +203,8 @@ impl LocalProcess {
         &self,
         options: &NodeOptions,
         settings: Settings,
-        (file, program): (PathBuf, PathBuf),
+        file: PathBuf,
+        program: PathBuf,
         store: Weak<LmdbStore>,
     ) -> Restart {
         let (turn, layers) = (pids::turn_path(&self.data, self.spec.host), Layers::read(&file).ok());
@@ -241,7 +242,8 @@ fn listen(addr: SocketAddr) -> Result<TcpListener, RunError> {
 async fn run(
     options: &NodeOptions,
     settings: Settings,
-    (file, program): (PathBuf, PathBuf),
+    file: PathBuf,
+    program: PathBuf,
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
     // Install this handler first. After a restart the pid is already known, and SIGUSR1 would kill the process.
@@ -287,7 +289,7 @@ async fn run(
     tracker.spawn(signals.run(cancel.clone(), events.clone()));
     tracker.spawn(cancel.clone().run_until_cancelled_owned(monitoring::run(metrics, options.id, events.clone())));
     let (ending, mut successor) = oneshot::channel();
-    let restart = process.restart(options, settings, (file, program), store_in_use.clone());
+    let restart = process.restart(options, settings, file, program, store_in_use.clone());
     tracker.spawn(restart.run(asked, applied, cancel.clone(), events, ending));
     ChildMessage::Ready { ready: options.id }.send();
     tracker.spawn(cancel.clone().run_until_cancelled_owned(tell_systemd()));
@@ -313,7 +315,7 @@ async fn run(
 async fn open_store(repair: &Repair, settings: &Settings) -> Result<LmdbStore, RunError> {
     let store = usable(repair.open().await)?.with_limit(settings.store_limit);
     cloning::note_if_empty(repair, &store);
-    notes::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
+    super::missing_data::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
 }
 
 /// A store's failure passes through the core as a message, so only the store knows whether damage caused it.

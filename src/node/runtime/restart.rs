@@ -172,9 +172,12 @@ impl Restart {
     async fn wait(&mut self, mut signal: Signal, applied: &Applied) -> Successor {
         let pid_path = self.turn.with_file_name(self.me.to_string());
         let _ = std::fs::remove_file(outdated_path(&pid_path));
-        let (mut last, mut cluster) = (self.layers.clone(), ClusterTurn::new(&self.topology, self.me));
+        let mut last = self.layers.clone();
+        let mut cluster = ClusterTurn::new(&self.topology, self.me);
         self.settle(&mut cluster).await;
-        let (mut refused, mut asked, mut has_moved) = (String::new(), false, false);
+        let mut refused = String::new();
+        let mut asked = false;
+        let mut has_moved = false;
         let mut pause = POLL;
         let mut times = FileTimes::default();
         let mut moved = std::pin::pin!(moved(self.topology.clone(), self.settings.clone()).fuse());
@@ -227,7 +230,8 @@ impl Restart {
                 // A failure is ignored, because the reason is in the log too.
                 let _ = std::fs::write(refusal_path(&pid_path), &reason);
             }
-            (refused, asked) = (reason, is_asked_again || is_waiting);
+            refused = reason;
+            asked = is_asked_again || is_waiting;
         }
     }
 
@@ -306,7 +310,8 @@ impl Restart {
         let (Some(new), Some(old)) = (topology.process(self.me), self.topology.process(self.me)) else {
             return Ok(Change::Removed);
         };
-        let (listen, before) = (settings.listen(new), self.settings.listen(old));
+        let listen = settings.listen(new);
+        let before = self.settings.listen(old);
         if listen != before
             && let Err(error) = UdpSocket::bind(listen)
             && (error.kind() != ErrorKind::AddrInUse || !overlap(listen, before))

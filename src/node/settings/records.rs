@@ -3,7 +3,7 @@
 //! A key has two records. Commands write one, and hosts publish their copies in the other. A lagging host therefore
 //! cannot overwrite a command that no copy has yet. If it overwrites another host's newer value, that host repeats it.
 
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::topology::shared::{LocalCopy, Setting};
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::Event;
@@ -26,7 +26,7 @@ pub async fn store(operator: &Client, settings: &[Setting], by: Option<UserId>) 
 }
 
 /// The key of the record in which hosts publish a setting.
-pub(crate) fn published_key(setting: &Setting) -> KeyHash {
+pub(crate) fn published_key(setting: &Setting) -> UserId {
     key_of(format!("published {}", setting.key))
 }
 

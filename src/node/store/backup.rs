@@ -220,13 +220,14 @@ pub fn write_backup<W: Write>(
     out: W,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<W, CreateError> {
-    write_backup_with_files(store, (identity, made), out, Media::Omit, is_cancelled)
+    write_backup_with_files(store, identity, made, out, Media::Omit, is_cancelled)
 }
 
 /// [`write_backup`], with a choice of what to do with media files.
 pub(crate) fn write_backup_with_files<W: Write>(
     store: &dyn Store,
-    (identity, made): (&StoreIdentity, Wall),
+    identity: &StoreIdentity,
+    made: Wall,
     mut out: W,
     media: Media<'_>,
     is_cancelled: &dyn Fn() -> bool,

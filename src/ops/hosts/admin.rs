@@ -9,7 +9,7 @@ use super::token::Token;
 use crate::clock::now;
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
-use gaggle_base::id::{HostId, KeyHash, UserId};
+use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits::HOSTS_MAX;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::Client;
@@ -93,7 +93,7 @@ impl<'a> Hosts<'a> {
     /// The tokens that can still be used.
     pub fn open_grants(&self) -> Vec<&Grant> {
         let now = self.client.time_in(Duration::ZERO);
-        let is_used = |id: KeyHash| self.roster.enrolled.values().any(|member| member.token == Some(id));
+        let is_used = |id: UserId| self.roster.enrolled.values().any(|member| member.token == Some(id));
         let open = self.grants.iter().filter(|(id, grant)| !is_used(*id) && Wall(grant.expires) >= now);
         open.map(|(_, grant)| grant).collect()
     }

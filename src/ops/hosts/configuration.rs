@@ -9,7 +9,7 @@ use super::files::{Files, file_error};
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
 use gaggle_base::convert::text::read_file;
-use gaggle_base::id::{HostId, KeyHash, UserId};
+use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::Client;
 use gaggle_engine::hosts::{self, ConfigurationPart, key_of};
@@ -144,7 +144,7 @@ impl Configuration {
     }
 
     /// Reads the configuration with this hash from the cluster.
-    pub(super) async fn fetch(client: &Client, hash: KeyHash) -> Result<Self, Error> {
+    pub(super) async fn fetch(client: &Client, hash: UserId) -> Result<Self, Error> {
         let stored = client.records::<ConfigurationPart>().await?.into_iter().map(|stored| stored.value);
         let mut parts: Vec<_> = stored.filter(|part| part.configuration == hash).collect();
         parts.sort_by_key(|part| part.index);

@@ -1,7 +1,7 @@
 //! The request ids of remote accounts' activities. They derive from URIs, so every host chooses the same.
 
 use super::key::key_of;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 
 /// Why a remote account has a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,17 +29,17 @@ impl Purpose {
     }
 
     /// The id for a key, which is usually the hash of a URI.
-    pub fn id(self, key: KeyHash) -> RequestId {
+    pub fn id(self, key: UserId) -> RequestId {
         valid(&format!("{}{key}", self.prefix()))
     }
 
     /// A further id of an account for the same key.
-    pub fn repeated(self, key: KeyHash, user: UserId, unique: KeyHash) -> RequestId {
+    pub fn repeated(self, key: UserId, user: UserId, unique: UserId) -> RequestId {
         valid(&format!("{}{}", self.prefix_of_repeats(key, user), short(unique)))
     }
 
     /// How all those ids begin. Requests are stored by id, so this keeps other accounts' out of a scan.
-    pub fn prefix_of_repeats(self, key: KeyHash, user: UserId) -> String {
+    pub fn prefix_of_repeats(self, key: UserId, user: UserId) -> String {
         format!("{}{key}-{}", self.prefix(), short(user))
     }
 }

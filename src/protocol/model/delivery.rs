@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use super::federation::{Activity, Outgoing, ServerId, Toggle};
 use super::key::key_of;
 use super::tagged;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
 /// An inbox that an activity is meant for.
@@ -41,7 +41,7 @@ pub struct DeliveryRetry {
     pub server: ServerId,
     /// Distinguishes it from the previous request.
     #[n(1)]
-    pub id: KeyHash,
+    pub id: UserId,
 }
 
 /// A part of a received activity that waits for a host. Since version 14.
@@ -50,7 +50,7 @@ pub struct DeliveryRetry {
 pub struct DeferredPart {
     /// The hash of all parts together.
     #[n(0)]
-    pub activity: KeyHash,
+    pub activity: UserId,
     #[n(1)]
     pub index: u32,
     #[cbor(n(2), with = "minicbor::bytes")]
@@ -82,7 +82,7 @@ impl Activity {
 
 impl Outgoing {
     /// The key under which a gateway queues it as a repair. It waits for no other write.
-    pub fn repair_key(&self) -> KeyHash {
+    pub fn repair_key(&self) -> UserId {
         let mut key = key_of(tagged::encode(self));
         key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
         key

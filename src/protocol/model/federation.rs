@@ -12,13 +12,13 @@ use super::posts::post::{PostId, Presentation, Visibility};
 use super::remote::{Body, BodyPart, Migration, RemoteActor, RemoteContent, RemotePost, RemoteState, RemoteTally};
 use super::users::account::Profile;
 use super::users::admin::Report;
-use gaggle_base::id::{EntryId, KeyHash, PostText, UserId};
+use gaggle_base::id::{EntryId, PostText, UserId};
 use gaggle_base::limits;
 use gaggle_base::positional;
 use gaggle_base::time::{Hlc, Wall, micros};
 
 /// The key of the only [`FederationSite`] record.
-pub const SITE_KEY: KeyHash = KeyHash::NOBODY;
+pub const SITE_KEY: UserId = UserId::NOBODY;
 
 /// The site's identity towards other servers. It is written once. It has no `Debug`, because it holds a private key.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -319,7 +319,7 @@ impl Outgoing {
     }
 
     /// The key of its record, if that follows from no entry. Keys start with a timestamp, which orders the outbox.
-    pub fn own_key(&self) -> Option<KeyHash> {
+    pub fn own_key(&self) -> Option<UserId> {
         matches!(self.activity, Activity::PollCounts(_) | Activity::QuoteDecision(_)).then(|| {
             let mut key = key_of(super::tagged::encode(&self.activity));
             key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
@@ -346,9 +346,9 @@ pub enum Activity {
     #[n(2)]
     Delete(#[n(0)] PostId),
     #[n(3)]
-    Toggle(#[n(0)] KeyHash, #[n(1)] Toggle),
+    Toggle(#[n(0)] UserId, #[n(1)] Toggle),
     #[n(4)]
-    Undo(#[n(0)] KeyHash, #[n(1)] Toggle),
+    Undo(#[n(0)] UserId, #[n(1)] Toggle),
     /// Accepts the follow of the account that it addresses.
     #[n(5)]
     Accept,
@@ -369,7 +369,7 @@ pub enum Activity {
     DeleteAccount,
     /// Forwards the report with this key. The site signs it, so that the reporter stays unknown.
     #[n(13)]
-    Report(#[n(0)] KeyHash),
+    Report(#[n(0)] UserId),
     /// The current counts of a poll. This and the next three need cluster version 13.
     #[n(14)]
     PollCounts(#[n(0)] PostId),
@@ -383,7 +383,7 @@ pub enum Activity {
     RevokeQuote(#[n(0)] PostId),
     /// Passes on a remote author's activity, whose bytes are in the `Forwarded` records with these keys. Since version 16.
     #[n(18)]
-    Forward(#[n(0)] Forward, #[n(1)] Vec<KeyHash>),
+    Forward(#[n(0)] Forward, #[n(1)] Vec<UserId>),
 }
 
 /// What a forwarded activity does to a remote post.
@@ -401,7 +401,7 @@ pub struct Forward {
 
 impl Forward {
     /// The key of the `Forwarded` record which says that it has been queued.
-    pub fn marker(&self) -> KeyHash {
+    pub fn marker(&self) -> UserId {
         key_of(super::tagged::encode(self))
     }
 }
@@ -418,7 +418,7 @@ impl ServerId {
     }
 
     /// The key of its [`ServerStatus`] record.
-    pub fn key(self) -> KeyHash {
+    pub fn key(self) -> UserId {
         key_of(self.0.to_be_bytes())
     }
 }
@@ -457,10 +457,10 @@ pub enum FederationQuery {
     RemoteAccounts(#[n(0)] Option<UserId>),
     /// The new activities after a key, the oldest first: `Page<(UserId, Outgoing)>`.
     #[n(3)]
-    Outbox(#[n(0)] Option<KeyHash>),
+    Outbox(#[n(0)] Option<UserId>),
     /// The same for those that some servers did not take at once.
     #[n(4)]
-    Delayed(#[n(0)] Option<KeyHash>),
+    Delayed(#[n(0)] Option<UserId>),
     /// The inboxes that may get an activity now, for the followers after an id: `Page<String>`.
     #[n(5)]
     Inboxes(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
@@ -472,7 +472,7 @@ pub enum FederationQuery {
     Post(#[n(0)] UserId, #[n(1)] PostId),
     /// The URL of a file of a remote post or profile, by the [`key_of`] that URL: `Option<String>`.
     #[n(8)]
-    Media(#[n(0)] Object, #[n(1)] KeyHash),
+    Media(#[n(0)] Object, #[n(1)] UserId),
     /// The writes that carry users' choices about the first account over to the second, for the users after an id:
     /// `Page<(UserId, Vec<Operation>)>`. This query and the next two are new in version 13.
     #[n(9)]
@@ -485,7 +485,7 @@ pub enum FederationQuery {
         #[n(1)]
         author: UserId,
         #[n(2)]
-        id: KeyHash,
+        id: UserId,
     },
     /// The quote that an account has approved with this stamp: `Option<PostId>`.
     #[n(11)]

@@ -9,7 +9,7 @@ use super::posts::post::{NewPost, PostId};
 use super::tagged;
 use super::users::access::Mail;
 use super::users::standing::Severance;
-use gaggle_base::id::{KeyHash, ProcessId, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::id::{ProcessId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 
 /// The first half of every [`job_key`].
@@ -30,10 +30,10 @@ pub enum Task {
     Preview(#[n(0)] PostId, #[n(1)] String, #[n(2)] Hlc),
     /// Publishes an account's scheduled post, by the key of its record.
     #[n(40)]
-    Publish(#[n(0)] UserId, #[n(1)] KeyHash),
+    Publish(#[n(0)] UserId, #[n(1)] UserId),
     /// Sends an account's subscription, by the key of its record, the notification with this timestamp.
     #[n(41)]
-    Push(#[n(0)] UserId, #[n(1)] KeyHash, #[n(2)] Hlc),
+    Push(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc),
     /// Sends an e-mail whose link starts with this base URL.
     #[n(70)]
     Mail(#[n(0)] String, #[n(1)] Mail),
@@ -45,13 +45,13 @@ pub enum Task {
     SuspendTwin(#[n(0)] UserId),
     /// Sends an incident, by the key of its record and the timestamp of a write. Since cluster version 10.
     #[n(220)]
-    Alert(#[n(0)] KeyHash, #[n(1)] Hlc, #[n(2)] Channel),
+    Alert(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Channel),
     /// Like `Push`, for an entry that concerns the account's role. Since cluster version 10.
     #[n(221)]
-    PushStaff(#[n(0)] UserId, #[n(1)] KeyHash, #[n(2)] Hlc, #[n(3)] StaffTopic),
+    PushStaff(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc, #[n(3)] StaffTopic),
     /// Applies or undoes the bulk action with this id. Since cluster version 14.
     #[n(144)]
-    Bulk(#[n(0)] KeyHash),
+    Bulk(#[n(0)] UserId),
     /// Ends an account's follows with the domain that it blocked at this timestamp. Since cluster version 14.
     #[n(145)]
     BlockDomain(#[n(0)] UserId, #[n(1)] String, #[n(2)] Hlc),
@@ -95,7 +95,7 @@ impl Task {
     }
 
     /// The identity of the job, and the key of its record.
-    pub fn key(&self) -> KeyHash {
+    pub fn key(&self) -> UserId {
         UserId::of(&PublicKey(blake3::derive_key("gaggle jobs", &tagged::encode(self))))
     }
 
@@ -144,12 +144,12 @@ impl Task {
 }
 
 #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
-fn request_id(purpose: &str, key: KeyHash) -> RequestId {
+fn request_id(purpose: &str, key: UserId) -> RequestId {
     format!("{purpose}-{key}").parse().expect("a derived id is valid")
 }
 
 /// The key of the scheduled post that a request id publishes.
-pub fn scheduled_key(id: &RequestId) -> Option<KeyHash> {
+pub fn scheduled_key(id: &RequestId) -> Option<UserId> {
     id.as_str().strip_prefix(SCHEDULED)?.strip_prefix('-')?.parse().ok()
 }
 

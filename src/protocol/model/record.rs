@@ -17,7 +17,7 @@ use super::posts::post::PostId;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
 use gaggle_base::convert::join;
-use gaggle_base::id::{Hashtag, KeyHash, PostText, PublicKey, UserId};
+use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
@@ -40,7 +40,7 @@ pub fn operator_id() -> UserId {
 /// An [`OperatorRecord`] as it is read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stored<T> {
-    pub key: KeyHash,
+    pub key: UserId,
     /// The timestamp of its last write.
     pub written: Hlc,
     pub value: T,
@@ -64,7 +64,7 @@ pub enum RecordKey<A = UserId> {
     /// A post.
     Post(PostId),
     /// An opaque id, such as the hash of a key.
-    Id(KeyHash),
+    Id(UserId),
     /// A hashtag, in lowercase and without `#`.
     Tag(Hashtag),
 }

@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use super::key::key_of;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 
 /// One subscription.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -15,7 +15,7 @@ pub struct Relay {
     pub url: String,
     /// The unique part of the id of the site's `Follow`.
     #[n(1)]
-    pub follow: KeyHash,
+    pub follow: UserId,
     #[n(2)]
     pub state: RelayState,
     /// The actor that has responded.
@@ -36,7 +36,7 @@ impl Relay {
     }
 
     /// The key of its record.
-    pub fn key(&self) -> KeyHash {
+    pub fn key(&self) -> UserId {
         key_of(&self.url)
     }
 }

@@ -9,7 +9,7 @@ use minicbor::{Decode, Encode};
 use super::consent::InteractionRule;
 use super::key::key_of;
 use super::tagged;
-use gaggle_base::id::{KeyHash, PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 
@@ -51,7 +51,7 @@ pub struct Body {
     pub head: Vec<u8>,
     /// The keys of the further parts, in order.
     #[n(1)]
-    pub parts: Vec<KeyHash>,
+    pub parts: Vec<UserId>,
 }
 
 /// The key and the value of a `RemotePart` record.
@@ -87,7 +87,7 @@ pub struct Federated {
 
 impl Federated {
     /// The key of the parent that a remote reply lacked when this version arrived.
-    pub fn missing_parent(&self) -> Option<KeyHash> {
+    pub fn missing_parent(&self) -> Option<UserId> {
         self.remote.as_ref()?.missing_parent
     }
 
@@ -111,7 +111,7 @@ impl Federated {
 pub struct RemotePost {
     /// The [`key_of`] its URI.
     #[n(0)]
-    pub key: KeyHash,
+    pub key: UserId,
     /// When it was last edited, by its server's clock. An edit with an earlier date is ignored.
     #[n(1)]
     pub updated: Option<Wall>,
@@ -120,11 +120,11 @@ pub struct RemotePost {
     pub body: Body,
     /// The [`key_of`] the URI that it replies to, if that post was not stored then. Since cluster version 14.
     #[n(3)]
-    pub missing_parent: Option<KeyHash>,
+    pub missing_parent: Option<UserId>,
     /// In an edit, the [`key_of`] the id of the `Update` that brought it. Only such an edit replaces a version with the same
     /// date. Since cluster version 14.
     #[n(4)]
-    pub update: Option<KeyHash>,
+    pub update: Option<UserId>,
 }
 
 /// A remote post as apps show it.

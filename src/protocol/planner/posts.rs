@@ -48,7 +48,9 @@ pub(super) fn schedule(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft, at
             return Ok(());
         }
     };
-    // A later change of the default must not widen the audience. A restricted parent limits it by itself.
+    // Ann schedules a post while her default is followers-only, and then makes her default public. The post must stay
+    // followers-only, so its visibility is fixed now. Her reply to a direct message stays without one: admission then makes it
+    // direct, and adds the participants.
     let default = settings::default_visibility(facts)?;
     if !inherited.is_some_and(|inherited| inherited.is_restricted() && inherited >= default) {
         post.visibility = post.visibility.or(Some(default).max(inherited));
@@ -136,12 +138,13 @@ fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(New
         post.quote = Some(find(facts, plan, quote)?.id);
     }
     if post.visibility.is_none() {
-        // Admission does not apply a default that is stored only in the preferences. A restricted parent that is at least as
-        // narrow overrides it, and admission then adds the parent's participants.
+        // Ann chose followers-only before version 4, which stored that only in her preferences. Admission does not read those,
+        // so her post gets its visibility here. Her reply to a followers-only or direct post gets none, so that admission gives
+        // it the parent's visibility and participants.
         let limit = inherited.filter(|inherited| inherited.is_restricted()).unwrap_or(Visibility::Public);
         post.visibility = settings::legacy_visibility(facts)?.filter(|stored| *stored > limit);
     }
-    // Nobody else can quote a restricted post, whatever its policy.
+    // Ann's app sends a quote policy with a direct message too. Nobody else can quote that, so the policy is not stored.
     post.quote_policy.take_if(|_| post.visibility.is_some_and(Visibility::is_restricted));
     Ok((post, inherited))
 }

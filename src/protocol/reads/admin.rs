@@ -10,7 +10,7 @@ use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::bulk::BulkView;
 use crate::model::users::metrics::{Metric, Series};
 use crate::model::users::selection::{Invitation, Selection};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The site's settings and announcements.
@@ -59,12 +59,12 @@ pub fn post(moderator: UserId, at: Hlc) -> Read<ModeratedPost> {
 }
 
 /// A bulk action, and the time at which it was ordered.
-pub fn bulk_action(id: KeyHash) -> Read<Option<(Hlc, BulkView)>> {
+pub fn bulk_action(id: UserId) -> Read<Option<(Hlc, BulkView)>> {
     Read::tagged(Query::Admin(AdminQuery::BulkAction(id)))
 }
 
 /// One page of bulk actions, or of those with a subject.
-pub fn bulk_actions(subject: Option<KeyHash>, range: TimeRange) -> Read<Listing<BulkView>> {
+pub fn bulk_actions(subject: Option<UserId>, range: TimeRange) -> Read<Listing<BulkView>> {
     Read::tagged(Query::Admin(AdminQuery::BulkActions(subject, range)))
 }
 

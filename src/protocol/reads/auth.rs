@@ -6,16 +6,16 @@ use crate::model::record::{RecordKey, Value};
 use crate::model::requests::query::Query;
 use crate::model::users::access::{Mailbox, OpenInvite, Security, SignUp};
 use crate::model::users::personal::PersonalQuery;
-use gaggle_base::id::{KeyHash, PostText, UserId};
+use gaggle_base::id::{PostText, UserId};
 use gaggle_base::time::Wall;
 
 /// The registration of an OAuth app, as JSON.
-pub fn app(id: KeyHash) -> Read<Option<PostText>> {
+pub fn app(id: UserId) -> Read<Option<PostText>> {
     Read::new(Query::App(id), decoder!(Value(value) => value.into_text()))
 }
 
 /// The state of an app's own token.
-pub fn app_token(id: KeyHash) -> Read<Option<PostText>> {
+pub fn app_token(id: UserId) -> Read<Option<PostText>> {
     Read::new(Query::AppToken(id), decoder!(Value(value) => value.into_text())).or_empty()
 }
 

@@ -9,7 +9,7 @@ use crate::model::posts::post::PostId;
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Query;
 use crate::model::requests::response::PostView;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 
 /// What each of up to 100 URIs names, if it is stored.
 pub fn lookup(uris: Vec<String>) -> Read<Vec<Option<Object>>> {
@@ -82,7 +82,7 @@ pub fn knows_post(reader: UserId, post: PostId) -> Read<bool> {
 }
 
 /// The URL of a file of a remote post or profile, by the hash of that URL.
-pub fn media(owner: Object, key: KeyHash) -> Read<Option<String>> {
+pub fn media(owner: Object, key: UserId) -> Read<Option<String>> {
     Read::tagged(Query::Federation(FederationQuery::Media(owner, key)))
 }
 
@@ -92,7 +92,7 @@ pub fn carry_over(old: UserId, new: UserId, after: Option<UserId>) -> Read<Page<
 }
 
 /// The write that ends a user's like or boost of an author's post, by the id of its activity.
-pub fn retraction(user: UserId, author: UserId, id: KeyHash) -> Read<Option<Operation>> {
+pub fn retraction(user: UserId, author: UserId, id: UserId) -> Read<Option<Operation>> {
     Read::tagged(Query::Federation(FederationQuery::Retraction { user, author, id }))
 }
 

@@ -4,7 +4,7 @@ use super::read::{Read, decoder};
 use crate::model::requests::query::{AdminQuery, Query};
 use crate::model::requests::response::PostView;
 use crate::model::requests::trend::{Activity, Trend, TrendKind};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 
 /// Hashtags, the most popular first.
@@ -40,6 +40,6 @@ pub fn all_posts(now: Wall, offset: u32, limit: u32) -> Read<Vec<PostView>> {
 }
 
 /// For staff: the hashes among these whose trends are rejected.
-pub fn rejected(hashes: Vec<KeyHash>) -> Read<Vec<KeyHash>> {
+pub fn rejected(hashes: Vec<UserId>) -> Read<Vec<UserId>> {
     Read::tagged(Query::Admin(AdminQuery::RejectedTrends(hashes))).or_empty()
 }

@@ -55,11 +55,11 @@ async fn list(
             entities.push((sign_up.key, invites::applicant(&staff.caller, sign_up).await));
         }
         let page = Listing { is_full: found.len() == to_usize(range.limit), found };
-        return listing::respond(&staff, &uri, (linked, &page), &with_details(&staff, entities).await?);
+        return listing::respond(&staff, &uri, linked, &page, &with_details(&staff, entities).await?);
     }
     let page = read(&staff, selection, range).await?;
     let accounts = entities(&staff, page.found.iter().map(|(_, view)| view).collect()).await?;
-    listing::respond(&staff, &uri, (linked, &page), &accounts)
+    listing::respond(&staff, &uri, linked, &page, &accounts)
 }
 
 /// Before cluster version 14, the list has only local accounts, and fewer filters.

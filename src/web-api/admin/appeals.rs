@@ -45,7 +45,7 @@ async fn list(
     let range = listing::range(&params);
     let page = staff.read(reads::standing::appeals(Some(filter.resolved != Some(true)), range)).await?;
     let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.strike.account));
-    listing::respond(&staff, &uri, (range, &page), &Vec::from_iter(visible.map(|(_, view)| strike(view))))
+    listing::respond(&staff, &uri, range, &page, &Vec::from_iter(visible.map(|(_, view)| strike(view))))
 }
 
 /// The appeal against the strike with this id. Moderators do not decide their own.

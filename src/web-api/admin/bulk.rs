@@ -214,7 +214,7 @@ async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult 
 async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let range = listing::range(&params);
     let page = staff.read(reads::admin::bulk_actions(None, range)).await?;
-    listing::respond(&staff, &uri, (range, &page), &entities(&staff, &page.found).await?)
+    listing::respond(&staff, &uri, range, &page, &entities(&staff, &page.found).await?)
 }
 
 async fn entities(staff: &Staff, actions: &[(Hlc, BulkView)]) -> ApiResult<Vec<Json>> {

@@ -9,7 +9,7 @@ use crate::admin::listing;
 use crate::common::expiry;
 use crate::common::paging::PageParams;
 use gaggle_base::convert;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::entrance::{IpBlock, IpRange, IpSeverity};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value, key_of};
 use gaggle_web::entities::dates::{now, wall_time};
@@ -35,7 +35,7 @@ pub(super) fn routes() -> ApiRoutes {
 }
 
 /// The `Admin::IpBlock` entity.
-fn entity(key: KeyHash, block: &IpBlock) -> Json {
+fn entity(key: UserId, block: &IpBlock) -> Json {
     json!({
         "id": ids::of_user(key),
         "ip": block.range.to_string(),
@@ -101,17 +101,17 @@ impl BlockParams {
     }
 }
 
-fn set(key: KeyHash, value: Value) -> Operation {
+fn set(key: UserId, value: Value) -> Operation {
     Operation::set(Collection::IpBlock, RecordKey::Id(key), value)
 }
 
 /// This gateway applies the change at once, and the others within seconds.
-async fn write(staff: &Staff, action: &str, key: KeyHash, value: Value) -> ApiResult<()> {
+async fn write(staff: &Staff, action: &str, key: UserId, value: Value) -> ApiResult<()> {
     staff.act(Event::new(action).detail(ids::of_user(key)), set(key, value)).await?;
     Ok(staff.caller.gateway.ip_blocks.reload(&staff.operator()).await?)
 }
 
-fn check_unique(all: &[Stored<IpBlock>], key: KeyHash, range: IpRange) -> ApiResult<()> {
+fn check_unique(all: &[Stored<IpBlock>], key: UserId, range: IpRange) -> ApiResult<()> {
     if all.iter().any(|other| other.key != key && other.value.range == range) {
         return Err(ApiError::invalid(format!("{range} is already blocked. Change or delete that block")));
     }

@@ -27,7 +27,8 @@ pub(super) fn range(params: &PageParams) -> TimeRange {
 pub(super) fn respond<T>(
     staff: &Staff,
     uri: &Uri,
-    (range, listing): (TimeRange, &Listing<T>),
+    range: TimeRange,
+    listing: &Listing<T>,
     entities: &[impl Serialize],
 ) -> ApiResult {
     let at = |(at, _): &(Hlc, T)| *at;

@@ -35,5 +35,5 @@ async fn list(
     let page = staff.read(read).await?;
     let calendar = staff.operator().calendar().await?;
     let events: Vec<_> = page.found.iter().map(|(at, view)| event(*at, calendar.date(*at), view)).collect();
-    listing::respond(&staff, &uri, (range, &page), &events)
+    listing::respond(&staff, &uri, range, &page, &events)
 }

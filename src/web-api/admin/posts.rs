@@ -32,7 +32,7 @@ async fn list(Moderator(staff): Moderator, uri: Uri, Params(params): Params<Page
     let accounts = listing::accounts_of(&staff, &posts).await?;
     let statuses: Vec<_> =
         posts.iter().filter_map(|post| status::status(post, &accounts, &staff.caller.base)).collect();
-    listing::respond(&staff, &uri, (range, &page), &statuses)
+    listing::respond(&staff, &uri, range, &page, &statuses)
 }
 
 /// What the author of a removed post is sent.

@@ -67,7 +67,7 @@ async fn list(
     let page = read(&staff, filter, range).await?;
     let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
     let reports = entities(&staff, &visible.cloned().collect::<Vec<_>>()).await?;
-    listing::respond(&staff, &uri, (range, &page), &reports)
+    listing::respond(&staff, &uri, range, &page, &reports)
 }
 
 /// One page of reports.

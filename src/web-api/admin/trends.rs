@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use crate::admin::listing;
 use crate::common::paging::{PageParams, PageSize};
 use crate::feeds::trends::{NAMES, Offset, link_card, read, with_history};
-use gaggle_base::id::{Hashtag, KeyHash};
+use gaggle_base::id::{Hashtag, UserId};
 use gaggle_base::time::Wall;
 use gaggle_client::text::trend_name;
 use gaggle_client::v2::reads::{self, Read};
@@ -32,7 +32,7 @@ pub(super) fn routes() -> ApiRoutes {
 
 /// Something that can trend.
 struct Item {
-    hash: KeyHash,
+    hash: UserId,
     /// What the audit log calls it.
     name: String,
     entity: Json,
@@ -66,7 +66,7 @@ impl Item {
         Ok(posts.into_iter().filter_map(item).collect())
     }
 
-    fn render(mut self, rejected: &[KeyHash]) -> Json {
+    fn render(mut self, rejected: &[UserId]) -> Json {
         self.entity["trendable"] = (!rejected.contains(&self.hash)).into();
         self.entity["requires_review"] = false.into();
         self.entity

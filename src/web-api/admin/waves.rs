@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::wave::{Case, Selection};
 use gaggle_client::v2::{Value as Stored, reads};
 use gaggle_web::entities::dates;
@@ -97,7 +97,7 @@ async fn senders(
             "suspended": one.is_suspended,
         })
     });
-    listing::respond(&staff, &uri, (range, &page), &Vec::from_iter(entities))
+    listing::respond(&staff, &uri, range, &page, &Vec::from_iter(entities))
 }
 
 async fn leave_out(
@@ -121,7 +121,7 @@ async fn undo(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult 
 }
 
 /// Begins the work of a decision, and responds with its case. A job does what remains.
-async fn advance(staff: &Staff, id: &str, actions: Vec<KeyHash>) -> ApiResult {
+async fn advance(staff: &Staff, id: &str, actions: Vec<UserId>) -> ApiResult {
     for action in actions {
         if !bulk::advance(&staff.caller.gateway, action).await?.is_finished {
             break;

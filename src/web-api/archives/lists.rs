@@ -4,6 +4,7 @@ use crate::common::domain;
 use gaggle_archive::ListKind;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::personal::AccountOptions;
 use gaggle_client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline, reads};
 use gaggle_web::entities::account::handle;
@@ -96,7 +97,7 @@ pub(super) async fn marked(caller: &Caller, collection: Collection) -> ApiResult
     while let Some(page) = next_page(caller, Timeline::Marked(collection), &mut after).await? {
         all.extend(page.iter().map(|post| match &post.details.federated {
             Some(federated) => federated.uri.clone(),
-            None => uri_of(&post.post_id(), &caller.base),
+            None => post_uri(&caller.base, &post.post_id()),
         }));
     }
     Ok(all)
@@ -108,9 +109,4 @@ pub(super) async fn next_page(caller: &Caller, of: Timeline, after: &mut Hlc) ->
     let Some(last) = page.last() else { return Ok(None) };
     *after = last.timestamp.hlc;
     Ok(Some(page))
-}
-
-/// The `uri` of a status.
-pub(super) fn uri_of(post: &PostId, base: &str) -> String {
-    format!("{base}/@~{}/{}", post.author, post.slug())
 }

@@ -14,12 +14,13 @@ use tokio::sync::mpsc;
 use zip::ZipWriter;
 use zip::write::{SimpleFileOptions, StreamWriter};
 
-use super::lists::{self, marked, next_page, uri_of};
+use super::lists::{self, marked, next_page};
 use super::settings;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::Place;
+use gaggle_client::v2::federation_model::{account_uri, post_uri};
 use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Query, Timeline, Visibility, reads};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_net::tasks::spawn_blocking;
@@ -151,7 +152,7 @@ impl Archive {
     fn actor(&mut self) -> ApiResult<()> {
         let (me, base) = (self.runtime.block_on(self.caller.client.profile(None))?, &self.caller.base);
         let entity = account(&me, base, &self.runtime.block_on(self.caller.gateway.site()));
-        let id = format!("{base}/@~{}", me.user);
+        let id = account_uri(base, me.user);
         let field = |field: &Value| json!({"type": "PropertyValue", "name": field["name"], "value": field["value"]});
         let fields: Vec<Value> = entity["fields"].as_array().into_iter().flatten().map(field).collect();
         let mut actor = json!({
@@ -208,7 +209,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let entity = status::original(post, accounts, base).ok_or_else(ApiError::not_found)?;
     let entity = serde_json::to_value(entity).map_err(ApiError::internal)?;
     let items = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
-    let actor = format!("{base}/@~{}", post.details.user);
+    let actor = account_uri(base, post.details.user);
     let (everybody, followers) = (json!(PUBLIC), json!(format!("{actor}/followers")));
     let mentioned = items(&entity["mentions"]).map(|mention| mention["url"].clone());
     let (to, cc): (Vec<Value>, Vec<Value>) = match post.visibility() {
@@ -220,10 +221,10 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let tag = |kind: &str, sign: char, name: &Value, url: &Value| json!({"type": kind, "href": url, "name": format!("{sign}{}", name.as_str().unwrap_or_default())});
     let mentions = items(&entity["mentions"]).map(|one| tag("Mention", '@', &one["acct"], &one["url"]));
     let tags = mentions.chain(items(&entity["tags"]).map(|one| tag("Hashtag", '#', &one["name"], &one["url"])));
-    let uri = uri_of(&post.post_id(), base);
+    let uri = post_uri(base, &post.post_id());
     let mut note = json!({
         "id": uri, "type": "Note", "summary": post.warning(), "published": entity["created_at"],
-        "inReplyTo": post.details.reply_to.as_ref().map(|parent| uri_of(parent, base)),
+        "inReplyTo": post.details.reply_to.as_ref().map(|parent| post_uri(base, parent)),
         "url": entity["url"], "attributedTo": actor, "to": to, "cc": cc, "sensitive": entity["sensitive"],
         "content": entity["content"], "tag": tags.collect::<Vec<_>>(),
         "attachment": post.attachments().iter().filter_map(document).collect::<Vec<_>>(),

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::common::paging::{PageParams, PageSize, with_links};
-use gaggle_base::id::{KeyHash, RequestId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::PageOf;
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Timeline, Value, key_of, reads};
@@ -50,7 +50,7 @@ impl ScheduleParams {
 
 /// One of the caller's scheduled posts.
 struct Stored {
-    key: KeyHash,
+    key: UserId,
     /// Its id: the timestamp of its first write.
     created: Hlc,
     value: ScheduledPost,

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::exposure;
 use crate::server::listener::{Port, bind, bind_problem, limited};
-use gaggle_base::id::{KeyHash, ProcessId};
+use gaggle_base::id::{ProcessId, UserId};
 use gaggle_base::topology::{ProcessSpec, Topology};
 use gaggle_client::v2::Client;
 use gaggle_client::{Alarm, LocalStatus};
@@ -32,13 +32,13 @@ const TOKEN_CHARS_MAX: usize = 256;
 struct Responder {
     client: Client,
     /// The record key of the account.
-    account: KeyHash,
+    account: UserId,
     /// When the thumbprint was last read, and its last known value.
     cached: Mutex<(Option<Instant>, Option<String>)>,
 }
 
 /// The routes of the plain port. `url` is the site's base URL.
-pub(super) fn routes(client: Client, account: KeyHash, url: String) -> Router {
+pub(super) fn routes(client: Client, account: UserId, url: String) -> Router {
     let responder = Arc::new(Responder { client, account, cached: Mutex::default() });
     Router::new()
         .route("/.well-known/acme-challenge/{token}", get(respond))

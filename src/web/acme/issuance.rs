@@ -12,7 +12,7 @@ use super::order::{Authority, Failure, Issued};
 use super::schedule::{self, ATTEMPT_MAX, FailureKind};
 use super::{exposure, renewal_info};
 use crate::server::tls::unix_now;
-use gaggle_base::id::{KeyHash, ProcessId};
+use gaggle_base::id::{ProcessId, UserId};
 use gaggle_base::topology::Acme;
 use gaggle_client::ClientError;
 use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
@@ -45,7 +45,7 @@ pub struct Issuance {
 
 /// The record key of the account at an ACME server. Accounts that both sides of a partition create have the same key, so
 /// the later one replaces the other everywhere.
-pub(super) fn account_key(settings: &Acme) -> KeyHash {
+pub(super) fn account_key(settings: &Acme) -> UserId {
     key_of(&settings.directory)
 }
 
@@ -56,7 +56,7 @@ impl Issuance {
     }
 
     /// The record key of the certificate and of the attempt.
-    pub(super) fn key(&self) -> KeyHash {
+    pub(super) fn key(&self) -> UserId {
         key_of(format!("{} {}", self.settings.directory, self.name))
     }
 

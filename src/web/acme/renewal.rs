@@ -12,7 +12,7 @@ use super::order::Authority;
 use super::renewal_info::RenewalInfo;
 use super::schedule::{self, Schedule};
 use crate::server::tls::{CurrentCertificate, unix_now};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::acme::{Attempt, Certificate, Issuer};
 use gaggle_client::{Alarm, ClientError, LocalStatus};
 use gaggle_node::certificate::{KeyedChain, Validity, shown_time};
@@ -110,7 +110,7 @@ impl Renewal {
         }
         let issuers = self.issuance.client.records::<Issuer>().await?;
         let issuer =
-            |key: &KeyHash| issuers.iter().find(|issuer| issuer.key == *key).map(|issuer| issuer.value.der.clone());
+            |key: &UserId| issuers.iter().find(|issuer| issuer.key == *key).map(|issuer| issuer.value.der.clone());
         let chain = [stored.der].into_iter().chain(stored.issuers.iter().filter_map(issuer)).map(CertificateDer::from);
         let chain = KeyedChain::new(chain.collect(), PrivateKeyDer::Pkcs8(stored.key.into()));
         let Ok(chain) = chain.inspect_err(|error| tracing::warn!(%error, "the stored certificate is unusable")) else {

@@ -19,7 +19,7 @@ use crate::oauth::mail::Sender;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Email, Settings, Topology};
 use gaggle_base::{build, limits};
@@ -58,7 +58,7 @@ impl fmt::Display for Target<'_> {
 
 /// An alert in words.
 pub(super) struct Message<'a> {
-    pub(super) id: KeyHash,
+    pub(super) id: UserId,
     pub(super) key: &'a str,
     pub(super) stage: Stage,
     pub(super) since: Wall,

@@ -3,7 +3,7 @@
 use super::channels::{Channels, Message};
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::ClientError;
 use gaggle_client::v2::{Collection, RecordKey, key_of, operator_id};
@@ -14,7 +14,7 @@ use gaggle_node::certificate::shown_time;
 const HEADLINE_CHARS_MAX: usize = 120;
 
 /// The incident that was written at `at`, unless it has changed since: a retried alert must not follow its resolution.
-pub(crate) async fn current(gateway: &Gateway, key: KeyHash, at: Hlc) -> Result<Option<Incident>, ClientError> {
+pub(crate) async fn current(gateway: &Gateway, key: UserId, at: Hlc) -> Result<Option<Incident>, ClientError> {
     let stored = gateway.client().dated_account_record(operator_id(), Collection::Incident, RecordKey::Id(key)).await?;
     Ok(stored.filter(|(written, _)| *written == at).and_then(|(_, value)| value.get()))
 }
@@ -36,7 +36,7 @@ pub(crate) fn problem(incident: &Incident) -> String {
 }
 
 /// Runs the job of one message.
-pub(crate) async fn run(gateway: &Gateway, key: KeyHash, at: Hlc, channel: Channel) -> Result<(), Retry> {
+pub(crate) async fn run(gateway: &Gateway, key: UserId, at: Hlc, channel: Channel) -> Result<(), Retry> {
     let Some(incident) = current(gateway, key, at).await? else { return Ok(()) };
     send(gateway, &incident, channel).await.inspect_err(log_failure)
 }

@@ -19,6 +19,7 @@ use gaggle_base::id::UserId;
 pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::{Part, Syntax};
 pub use gaggle_client::v2::Preferences;
+use gaggle_client::v2::federation_model::account_uri;
 use gaggle_client::v2::remote::{RemoteProfile, VerifiedLink, without_markup};
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use gaggle_federation::{html, http_url};
@@ -56,11 +57,6 @@ pub fn named<'a>(accounts: &'a Accounts, name: &str) -> Option<&'a Account> {
 /// A name as apps show it. It is lowercase, so that `Iena` with a capital i cannot pass for `lena`.
 pub fn handle(name: &str) -> String {
     name.to_ascii_lowercase()
-}
-
-/// The URL of a profile that names the account by its id, so that it survives a change of name.
-pub(super) fn permanent_url(user: UserId, base: &str) -> String {
-    format!("{base}/@~{user}")
 }
 
 /// The visibility of the user's posts if an app names none. Until the user sets it in the cluster, the older value in
@@ -232,7 +228,7 @@ fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity
         created_at: format!("{}T00:00:00.000Z", day(profile.created_at())),
         note: Renderer::new(base, Syntax::Second, &|name| mentioned(profile, name)).paragraphs(about),
         url,
-        uri: permanent_url(*user, base),
+        uri: account_uri(base, *user),
         avatar: avatar.clone(),
         avatar_static: still(profile.avatar.as_deref()).unwrap_or(avatar),
         avatar_description: convert::plain(&extras.avatar_description),

@@ -15,18 +15,18 @@ pub fn file_name(stem: &str, file: &FileRef) -> String {
     format!("{stem}.{}", Format::of(&file.content_type).map_or("bin", Format::extension))
 }
 
-fn url(files: &MediaFiles, (stem, file): (&str, Option<&FileRef>), owner: UserId, base: &str) -> Option<String> {
+fn url(files: &MediaFiles, stem: &str, file: Option<&FileRef>, owner: UserId, base: &str) -> Option<String> {
     Some(format!("{base}/media/{owner}/{}/{}", files.id, file_name(stem, file?)))
 }
 
 /// The URL of the picture, video or audio; `None` while it is being processed.
 pub fn original_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
-    url(files, (ORIGINAL, files.original.as_ref()), owner, base)
+    url(files, ORIGINAL, files.original.as_ref(), owner, base)
 }
 
 /// The URL of the preview, if there is one.
 pub(super) fn preview_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
-    url(files, (PREVIEW, files.preview.as_ref()), owner, base)
+    url(files, PREVIEW, files.preview.as_ref(), owner, base)
 }
 
 /// The attachments of a post.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::entities::account::{Accounts, acct, handle, named, page_url, permanent_url, username};
+use crate::entities::account::{Accounts, acct, handle, named, page_url, username};
 use crate::entities::approval::Approval;
 use crate::entities::attachment;
 use crate::entities::content::Renderer;
@@ -17,6 +17,7 @@ use crate::ids;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::id::Language;
 use gaggle_base::limits;
+use gaggle_client::v2::federation_model::account_uri;
 use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
 use gaggle_protocol::model::posts::app::PostApp;
@@ -127,7 +128,7 @@ pub fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Opt
         created_at: wall_time(post.listed_at()),
         // A name can change, and other servers must be able to rely on the URI.
         uri: match post.details.federated {
-            Some(_) => format!("{}/boosts/{id}", permanent_url(account.profile.user, base)),
+            Some(_) => format!("{}/boosts/{id}", account_uri(base, account.profile.user)),
             None => url.clone(),
         },
         id,

@@ -24,36 +24,44 @@ pub(super) enum Knowledge {
     Complete,
 }
 
-/// Applies an activity that its actor has signed. Fails with 404 if further writes could change the result: it needs
-/// something that is unknown here, or nobody here wants it.
+/// The result of an activity.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Applied {
+    /// It is stored, or ignored for good.
+    Done,
+    /// It needs an account, a post or a follow that this host does not know, so further writes could change the result.
+    Unknown,
+}
+
+/// Applies an activity that its actor has signed.
 #[expect(clippy::wildcard_enum_match_arm, reason = "any other document is not what is needed")]
 pub(super) async fn apply(
     fetcher: &mut Fetcher<'_>,
     sender: &Remote,
     activity: &Activity,
     knowledge: Knowledge,
-) -> ApiResult<()> {
+) -> ApiResult<Applied> {
     let site = fetcher.site;
     let received = match &activity.kind {
         Kind::Create(object) | Kind::Update(object) => {
             let document = match (activity.trusted(object), object.id()) {
                 (Some(document), _) => document.clone(),
                 (None, Some(id)) if same_origin(id, &activity.actor) => fetcher.document(id).await?,
-                (None, _) => return Ok(()),
+                (None, _) => return Ok(Applied::Done),
             };
             return match document {
                 Document::Actor(actor) if actor.id == activity.actor => {
                     let source = if activity.is_trusted(object) { Source::Update } else { Source::Fetch };
-                    accounts::store(fetcher, &actor, source).await.map(drop)
+                    accounts::store(fetcher, &actor, source).await.map(|_| Applied::Done)
                 }
                 Document::Object(note) if note.author == activity.actor => {
-                    Box::pin(post(fetcher, sender, (&note, via(activity)), knowledge)).await
+                    Box::pin(post(fetcher, sender, &note, via(activity), knowledge)).await
                 }
-                _ => Ok(()),
+                _ => Ok(Applied::Done),
             };
         }
         Kind::Delete(object) if *object == activity.actor => {
-            return Ok(sender.client.finish_deletion().await.map(drop)?);
+            return Ok(sender.client.finish_deletion().await.map(|_| Applied::Done)?);
         }
         Kind::Delete(object) => same_origin(object, &activity.actor).then(|| Received::Delete(object.to_string())),
         Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
@@ -67,29 +75,31 @@ pub(super) async fn apply(
         }
         Kind::Undo(object) => undo(site, activity, object).await?,
         Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
-            return consent::apply_response(site, sender, activity, object).await;
+            return consent::apply_response(site, sender, activity, object).await.map(|()| Applied::Done);
         }
-        Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, knowledge)).await,
+        Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, knowledge)).await.map(|()| Applied::Done),
         Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
         Kind::Flag { objects, comment } => {
             let report = reports::of(site, sender, objects, comment).await?;
             report.map(|report| Received::Report(id_of(site, activity), report))
         }
         Kind::Add { object, target } | Kind::Remove { object, target } => {
-            return pin(fetcher, sender, &activity.kind, (object, target)).await;
+            return pin(fetcher, sender, &activity.kind, object, target).await.map(|()| Applied::Done);
         }
         Kind::Move { object, target } if *object == activity.actor => {
-            return move_followers(fetcher, object, target).await;
+            return move_followers(fetcher, object, target).await.map(|()| Applied::Done);
         }
         Kind::QuoteRequest { object, instrument } => {
-            return Box::pin(consent::decide(fetcher, sender, activity, object, instrument)).await;
+            return Box::pin(consent::decide(fetcher, sender, activity, object, instrument))
+                .await
+                .map(|()| Applied::Done);
         }
         Kind::Move { .. } | Kind::Unsupported(_) => None,
     };
-    let Some(received) = received else { return Ok(()) };
+    let Some(received) = received else { return Ok(Applied::Done) };
     let needs_follower = undoes_boost_for_followers(activity, &received);
     Box::pin(follows::receive(site, sender, received)).await?;
-    if needs_follower { check_followed(sender) } else { Ok(()) }
+    Ok(if needs_follower && !sender.state.is_followed { Applied::Unknown } else { Applied::Done })
 }
 
 /// Whether an activity undoes a boost that only followers want. If that was deferred, the `Undo` must wait behind it,
@@ -149,14 +159,16 @@ pub(super) fn via(activity: &Activity) -> Via {
 pub(super) async fn post(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
-    (note, via): (&Note, Via),
+    note: &Note,
+    via: Via,
     knowledge: Knowledge,
-) -> ApiResult<()> {
+) -> ApiResult<Applied> {
     let (site, mut known) = (fetcher.site, posts::references(fetcher.site, note).await?);
     if let Some(option) = note.vote() {
         let poll = known.parent.filter(|_| note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri)));
-        let vote = Received::Vote(note.id.to_string(), poll.ok_or_else(ApiError::not_found)?, option.to_owned());
-        return Ok(author.client.receive(vote).await?);
+        let Some(poll) = poll else { return Ok(Applied::Unknown) };
+        author.client.receive(Received::Vote(note.id.to_string(), poll, option.to_owned())).await?;
+        return Ok(Applied::Done);
     }
     let named = note.recipients.iter().chain(note.mentions.iter().map(|mention| &mention.href));
     let is_wanted = author.state.is_followed
@@ -166,14 +178,14 @@ pub(super) async fn post(
         || posts::stored(site, &note.id).await?.is_some();
     let lacks_parent = known.parent.is_none() && note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri));
     if !is_wanted || (lacks_parent && knowledge == Knowledge::Unchecked) {
-        return Err(ApiError::not_found());
+        return Ok(Applied::Unknown);
     }
     if knowledge == Knowledge::Partial {
         // Only the absent host may know some of these, and a post cannot gain recipients later.
         let local = named.filter_map(|uri| Object::of_local_uri(site.base(), uri.as_str())?.into_account());
         known.add_accounts(local.take(limits::POST_RECIPIENTS_MAX));
     }
-    posts::store(fetcher, author, (note, known), via).await
+    posts::store(fetcher, author, (note, known), via).await.map(|()| Applied::Done)
 }
 
 /// The post that an activity boosts. A group announces the activities of its members.
@@ -248,7 +260,7 @@ async fn accept(site: &Site, sender: &Remote, follow: &Reference, knowledge: Kno
     }
 }
 
-async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, (object, target): (&Url, &Url)) -> ApiResult<()> {
+async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, object: &Url, target: &Url) -> ApiResult<()> {
     if sender.state.profile.remote.as_ref().and_then(|remote| remote.featured.as_deref()) != Some(target.as_str()) {
         return Ok(());
     }

@@ -8,7 +8,7 @@ use super::accounts::Remote;
 use super::site::Site;
 use crate::error::ApiResult;
 use crate::server::deferred_quota::{Intent, Usage};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_base::{capability, limits};
 use gaggle_client::v2::delivery_model::{DeferredActivity, DeferredPart};
@@ -26,14 +26,14 @@ pub(super) struct Deferred {
     pub(super) arrived: Hlc,
     /// `None` if a part is missing, because storing or removing it is under way or was interrupted.
     pub(super) content: Option<DeferredActivity>,
-    pub(super) keys: Vec<KeyHash>,
+    pub(super) keys: Vec<UserId>,
 }
 
-fn set(key: KeyHash, value: Value) -> Operation {
+fn set(key: UserId, value: Value) -> Operation {
     Operation::set(Collection::Deferred, RecordKey::Id(key), value)
 }
 
-pub(super) async fn remove(site: &Site, keys: Vec<KeyHash>) -> ApiResult<()> {
+pub(super) async fn remove(site: &Site, keys: Vec<UserId>) -> ApiResult<()> {
     Ok(site.client.write_in_batches(keys.into_iter().map(|key| set(key, Value::Off)).collect()).await?)
 }
 
@@ -41,7 +41,8 @@ pub(super) async fn remove(site: &Site, keys: Vec<KeyHash>) -> ApiResult<()> {
 pub(super) async fn try_store(
     site: &Site,
     signer: &Remote,
-    (activity, document): (&Activity, &[u8]),
+    activity: &Activity,
+    document: &[u8],
     reached: &Reached,
 ) -> ApiResult<bool> {
     let (uri, hosts) = (&signer.actor.uri, reached.missing().map(|host| host.to_string()).collect());
@@ -92,7 +93,7 @@ pub(super) fn usage(waiting: &[Deferred]) -> Usage {
 pub(super) async fn all(site: &Site) -> ApiResult<Vec<Deferred>> {
     let mut parts = if_upgraded(site.client.records::<DeferredPart>().await)?.unwrap_or_default();
     parts.sort_by_key(|part| part.value.index);
-    let mut activities = BTreeMap::<KeyHash, (Hlc, Vec<u8>, Vec<KeyHash>)>::new();
+    let mut activities = BTreeMap::<UserId, (Hlc, Vec<u8>, Vec<UserId>)>::new();
     for part in parts {
         let (arrived, body, keys) = activities.entry(part.value.activity).or_default();
         *arrived = part.written.max(*arrived);

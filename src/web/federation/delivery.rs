@@ -18,7 +18,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::DeliveryRetry;
@@ -104,14 +104,14 @@ type Ended = (ServerId, Option<Url>, Attempt);
 struct Sender {
     site: Site,
     deliveries: Deliveries,
-    prepared: BTreeMap<KeyHash, Shared>,
+    prepared: BTreeMap<UserId, Shared>,
     attempts: JoinSet<Ended>,
     next_rescan: Instant,
     /// The servers whose queues wait for the end of a block, each with an inbox.
     withheld: BTreeMap<ServerId, Url>,
     rules_changed: Instant,
     /// The id of each server's last request for a retry.
-    retried: BTreeMap<ServerId, KeyHash>,
+    retried: BTreeMap<ServerId, UserId>,
     next_retries: Instant,
 }
 
@@ -187,7 +187,7 @@ impl Sender {
                     continue;
                 }
                 // One change of a profile writes several records, and each update has the whole profile.
-                let is_same = |(_, later): &(KeyHash, Outgoing)| {
+                let is_same = |(_, later): &(UserId, Outgoing)| {
                     (later.actor, &later.activity) == (outgoing.actor, &outgoing.activity)
                 };
                 let is_obsolete =
@@ -322,7 +322,7 @@ async fn queues(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeSet<ServerId
     Ok(all.into_keys().collect())
 }
 
-async fn prepare(site: &Site, key: KeyHash, outgoing: &Outgoing) -> ApiResult<Prepared> {
+async fn prepare(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Prepared> {
     if let Activity::Forward(_, keys) = &outgoing.activity {
         let bodies = Vec::from_iter(forwarding::load(site, keys).await?);
         return Ok(Prepared { bodies, servers: recipients::of(site, outgoing).await?, followers: None });

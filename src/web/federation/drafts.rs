@@ -8,7 +8,7 @@ use super::accounts::{self, Remote, cut};
 use super::policies;
 use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::id::{Hashtag, KeyHash, PostText, UserId};
+use gaggle_base::id::{Hashtag, PostText, UserId};
 use gaggle_base::time::{Wall, micros};
 use gaggle_base::{build, capability, limits};
 use gaggle_client::v2::federation_model::{Arrival, RemoteDraft, is_of_gaggle};
@@ -91,7 +91,7 @@ pub(super) fn of(
         approver: known.quote.as_ref().filter(|_| has_approver).map(|quoted| quoted.author),
         state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
         post: RemotePost {
-            key: KeyHash::NOBODY,
+            key: UserId::NOBODY,
             updated: note.updated.map(Wall),
             body: Body::default(),
             missing_parent,

@@ -9,7 +9,7 @@ use super::site::Site;
 use super::{consent, documents};
 use crate::error::ApiResult;
 use gaggle_base::convert::to_usize;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle, post_uri};
@@ -19,14 +19,14 @@ use gaggle_federation::outgoing;
 /// One activity that is being turned into documents.
 struct Envelope<'a> {
     site: &'a Site,
-    key: KeyHash,
+    key: UserId,
     outgoing: &'a Outgoing,
     /// The URI of its actor.
     actor: String,
 }
 
 /// The documents of the activity with this key; none if it is obsolete.
-pub(super) async fn render(site: &Site, key: KeyHash, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
+pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
     // Any other activity that no longer holds has no recipients.
     let current = match matches!(outgoing.activity, Activity::Undo(..) | Activity::Toggle(_, Toggle::Block(_))) {
         true => if_upgraded(site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await)?,
@@ -50,7 +50,7 @@ pub(super) fn actor(site: &Site, outgoing: &Outgoing) -> String {
 }
 
 impl Envelope<'_> {
-    fn id(&self, kind: &str, key: KeyHash) -> String {
+    fn id(&self, kind: &str, key: UserId) -> String {
         format!("{}/{}s/{key}", self.actor, kind.to_ascii_lowercase())
     }
 
@@ -157,7 +157,7 @@ impl Envelope<'_> {
         Ok(decision)
     }
 
-    async fn toggle(&self, id: KeyHash, toggle: &Toggle) -> ApiResult<Option<Json>> {
+    async fn toggle(&self, id: UserId, toggle: &Toggle) -> ApiResult<Option<Json>> {
         let (kind, object, owner) = match toggle {
             Toggle::Follow(user) => ("Follow", Object::Account(*user), *user),
             Toggle::Block(user) => ("Block", Object::Account(*user), *user),
@@ -200,7 +200,7 @@ impl Envelope<'_> {
         Ok(Some(outgoing::activity(kind, &self.id(kind, self.key), &self.actor, follow, &[follower], &[])))
     }
 
-    async fn report(&self, key: KeyHash) -> ApiResult<Option<Json>> {
+    async fn report(&self, key: UserId) -> ApiResult<Option<Json>> {
         let client = &self.site.client;
         let report = client.account_record(self.outgoing.actor, Collection::Report, RecordKey::Id(key)).await?;
         let Some(Report { account, posts, comment, .. }) = report.get() else { return Ok(None) };

@@ -6,7 +6,7 @@
 use super::accounts::Remote;
 use super::site::{Site, known_elsewhere};
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Received, Toggle, is_of_gaggle};
 use gaggle_client::v2::{Collection, RecordKey, Value, reads};
 use gaggle_client::{Barrier, ClientError, ErrorCode, LocalStatus};
@@ -53,7 +53,7 @@ async fn reject(site: &Site, sender: &Remote, follower: UserId) -> ApiResult<()>
 }
 
 /// The id of a local account's follow, from its URI.
-fn id_of(follow: &Reference) -> Option<KeyHash> {
+fn id_of(follow: &Reference) -> Option<UserId> {
     follow.id()?.as_str().split_once("/follows/")?.1.parse().ok()
 }
 
@@ -88,7 +88,7 @@ pub(super) async fn disown(site: &Site, sender: &Remote, follower: UserId, follo
 
 /// If the account follows again, another Gaggle gets that follow instead, and responds to it. A suspect store may
 /// have lost the follow, and undoes none.
-async fn queue_undo(site: &Site, sender: &Remote, follower: UserId, id: KeyHash) -> ApiResult<()> {
+async fn queue_undo(site: &Site, sender: &Remote, follower: UserId, id: UserId) -> ApiResult<()> {
     if !LocalStatus::get().is_store_confirmed().await {
         return Err(known_elsewhere("follow"));
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use url::Url;
 
 use super::accounts::{self, Remote};
-use super::activities::{self, Knowledge};
+use super::activities::{self, Applied, Knowledge};
 use super::drafts::Via;
 use super::fetch::{Bounds, Fetcher};
 use super::site::{Site, unless_permanent};
@@ -26,11 +26,14 @@ use gaggle_federation::{Activity, Document, Kind, authority};
 use gaggle_protocol::model::job::{Job, Task};
 
 /// Applies an activity that its actor has not signed.
-pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, knowledge: Knowledge) -> ApiResult<()> {
+pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, knowledge: Knowledge) -> ApiResult<Applied> {
     let site = fetcher.site;
     if changed(activity) == Some(&activity.actor) {
         let is_known = accounts::stored(site, activity.actor.as_str()).await?.is_some_and(|one| !one.state.is_deleted);
-        return if is_known { accounts::refresh(fetcher, &activity.actor).await.map(drop) } else { Ok(()) };
+        if is_known {
+            accounts::refresh(fetcher, &activity.actor).await?;
+        }
+        return Ok(Applied::Done);
     }
     if let Kind::Create(object) | Kind::Update(object) = &activity.kind
         && let Some(id) = object.id()
@@ -39,15 +42,19 @@ pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, knowle
         let author = accounts::find(fetcher, &note.author).await?;
         // Only as a fetch are the votes of a poll compared with the stored ones.
         let via = if note.poll.is_some() { Via::Fetch } else { activities::via(activity) };
-        activities::post(fetcher, &author, (&note, via), knowledge).await?;
+        let applied = activities::post(fetcher, &author, &note, via, knowledge).await?;
         if let Some(Document::Object(claimed)) = object.embedded()
+            && applied == Applied::Done
             && claimed.updated > note.updated
         {
             fetch_later(site, &note.id, claimed.updated.map(Wall)).await?;
         }
-        return Ok(());
+        return Ok(applied);
     }
-    if let Kind::Delete(object) = &activity.kind { delete(fetcher, &activity.actor, object).await } else { Ok(()) }
+    if let Kind::Delete(object) = &activity.kind {
+        delete(fetcher, &activity.actor, object).await?;
+    }
+    Ok(Applied::Done)
 }
 
 /// The edit or the delete that a relay or a group has wrapped in an `Announce`.
@@ -62,14 +69,16 @@ pub(super) async fn apply_announced(
     fetcher: &mut Fetcher<'_>,
     inner: &Activity,
     knowledge: Knowledge,
-) -> ApiResult<()> {
-    let Some(uri) = changed(inner) else { return Ok(()) };
-    fetcher.site.client.lookup_uri(uri.as_str()).await?.ok_or_else(ApiError::not_found)?;
+) -> ApiResult<Applied> {
+    let Some(uri) = changed(inner) else { return Ok(Applied::Done) };
+    if fetcher.site.client.lookup_uri(uri.as_str()).await?.is_none() {
+        return Ok(Applied::Unknown);
+    }
     // An error would make the sender back off, although only the origin is at fault.
     if let Err(error) = apply(fetcher, inner, knowledge).await {
         tracing::debug!(error = error.message(), "an announced change is not confirmed");
     }
-    Ok(())
+    Ok(Applied::Done)
 }
 
 /// What an activity edits or deletes.

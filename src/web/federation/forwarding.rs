@@ -9,7 +9,7 @@ use super::accounts::Remote;
 use super::site::Site;
 use crate::error::ApiResult;
 use crate::server::federation::Work;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{self, Forward, Outgoing, remote_post_id};
@@ -79,12 +79,12 @@ fn take_budget(site: &Site, activity: &Activity, forward: &Forward) -> bool {
     }
 }
 
-fn put(key: KeyHash, bytes: &[u8]) -> Operation {
+fn put(key: UserId, bytes: &[u8]) -> Operation {
     Operation::set(Collection::Forwarded, RecordKey::Id(key), Value::of(&ByteVec::from(bytes.to_vec())))
 }
 
 /// The bytes of a queued activity, unless they have been removed.
-pub(super) async fn load(site: &Site, keys: &[KeyHash]) -> ApiResult<Option<Vec<u8>>> {
+pub(super) async fn load(site: &Site, keys: &[UserId]) -> ApiResult<Option<Vec<u8>>> {
     let mut body = Vec::new();
     for key in keys {
         let part = site.client.account_record(operator_id(), Collection::Forwarded, RecordKey::Id(*key)).await?;

@@ -93,7 +93,7 @@ pub(super) async fn store(
         let before = std::mem::replace(&mut known, references(site, note).await?);
         known.add_accounts(before.accounts);
     }
-    write(fetcher, author, (note, known), via).await
+    write(fetcher, author, note, known, via).await
 }
 
 /// Stores the post at a gap in a thread, and as many of its ancestors as a thread can show.
@@ -133,7 +133,7 @@ async fn write_fetched(fetcher: &mut Fetcher<'_>, notes: &[Note]) -> ApiResult<(
         if check_words(site, note).is_ok()
             && let Ok(author) = accounts::find(fetcher, &note.author).await
         {
-            unless_permanent(write(fetcher, &author, (note, references(site, note).await?), Via::Fetch).await)?;
+            unless_permanent(write(fetcher, &author, note, references(site, note).await?, Via::Fetch).await)?;
         }
     }
     Ok(())
@@ -194,12 +194,7 @@ async fn fetch_mentioned(fetcher: &Fetcher<'_>, note: &Note, known: &References)
     join_all(fetches).await.contains(&true)
 }
 
-async fn write(
-    fetcher: &mut Fetcher<'_>,
-    author: &Remote,
-    (note, known): (&Note, References),
-    via: Via,
-) -> ApiResult<()> {
+async fn write(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, known: References, via: Via) -> ApiResult<()> {
     if author.state.is_suspended {
         return Err(ApiError::unprocessable("The author of this post is suspended"));
     }

@@ -20,7 +20,7 @@ use super::{activities, delivery, posts};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::relay::{Relay, RelayState};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_engine::jobs::Attempt;
@@ -42,7 +42,7 @@ fn follow_id(site: &Site, relay: &Relay) -> String {
 #[derive(Default)]
 pub(super) struct Subscriptions {
     /// The number of attempts and the time of the next, by the id of the `Follow` and whether it is undone.
-    attempts: BTreeMap<(KeyHash, bool), (u32, Instant)>,
+    attempts: BTreeMap<(UserId, bool), (u32, Instant)>,
 }
 
 impl Worker for Subscriptions {

@@ -8,16 +8,16 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::activities::Knowledge;
+use super::activities::{Applied, Knowledge};
 use super::deferred::{self, Deferred};
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
-use super::unknown::{self, Applied};
+use super::unknown;
 use super::{accounts, inbox};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::id::{HostId, KeyHash};
+use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits;
 use gaggle_base::steady::SteadyTime;
 use gaggle_client::v2::delivery_model::DeferredActivity;
@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
 /// The hosts that were missing at the last attempt of each activity that still waits, by the keys of its parts.
-type Attempts = BTreeMap<Vec<KeyHash>, BTreeSet<HostId>>;
+type Attempts = BTreeMap<Vec<UserId>, BTreeSet<HostId>>;
 
 /// The hosts that are up, and how many activities each gateway has added.
 async fn changes() -> (Vec<HostId>, Vec<u64>) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use url::Url;
 
 use super::accounts::{self, Remote};
-use super::activities::{self, Knowledge};
+use super::activities::{self, Applied, Knowledge};
 use super::fetch::Fetcher;
 use super::site::{Site, unavailable, unless_permanent};
 use super::{consent, deferred, forwarded, forwarding};
@@ -22,15 +22,6 @@ use gaggle_federation::{Activity, Document, Kind};
 
 /// How long a write of another host may take to arrive, if an activity responds to it at once.
 const REPLICATION_WAIT: Duration = Duration::from_millis(500);
-
-/// The result of an activity.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Applied {
-    /// It is stored, or ignored for good.
-    Done,
-    /// It needs an account, a post or a follow that this host does not know.
-    Unknown,
-}
 
 /// Applies an activity that has just arrived.
 pub(super) async fn apply(
@@ -60,7 +51,7 @@ pub(super) async fn apply(
     let signer = accounts::stored(site, &signer.actor.uri).await?.unwrap_or(signer);
     if attempt(fetcher, &signer, activity, body, knowledge).await? == Applied::Done
         || reached.is_complete()
-        || deferred::try_store(site, &signer, (activity, body), &reached).await?
+        || deferred::try_store(site, &signer, activity, body, &reached).await?
     {
         return Ok(());
     }
@@ -85,13 +76,16 @@ pub(super) async fn attempt(
         Box::pin(forwarded::apply_announced(fetcher, change, knowledge)).await
     } else {
         match Box::pin(activities::apply(fetcher, signer, activity, knowledge)).await {
-            Ok(()) => Box::pin(forwarding::queue(fetcher.site, signer, activity, body)).await,
-            failed => failed,
+            Ok(Applied::Done) => {
+                Box::pin(forwarding::queue(fetcher.site, signer, activity, body)).await.map(|()| Applied::Done)
+            }
+            unfinished => unfinished,
         }
     };
     match result {
+        // A lookup has not found something that the activity names.
         Err(error) if error.is_not_found() => Ok(Applied::Unknown),
-        result => unless_permanent(result).map(|_| Applied::Done),
+        result => unless_permanent(result).map(|applied| applied.unwrap_or(Applied::Done)),
     }
 }
 

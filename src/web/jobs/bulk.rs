@@ -6,7 +6,7 @@ use tokio::time::timeout;
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::bulk_model::BulkView;
 use gaggle_client::v2::reads;
 
@@ -14,7 +14,7 @@ use gaggle_client::v2::reads;
 const WITHIN_REQUEST: Duration = Duration::from_secs(2);
 
 /// Works on a stored action for a moment, and returns its progress.
-pub async fn advance(gateway: &Gateway, id: KeyHash) -> ApiResult<BulkView> {
+pub async fn advance(gateway: &Gateway, id: UserId) -> ApiResult<BulkView> {
     let client = gateway.client();
     if let Ok(Err(error)) = timeout(WITHIN_REQUEST, client.run_bulk(id)).await {
         tracing::info!(%error, "a bulk action is left to its job");

@@ -1,7 +1,7 @@
 //! Publishes a scheduled post, and then removes its record. Any gateway can repeat every step.
 
 use gaggle_base::build;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, Client, Collection, NewPost, Operation, RecordKey, Value};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_engine::jobs::{ScheduledPost, Task};
@@ -11,7 +11,7 @@ const PERMANENT: [ErrorCode; 4] =
     [ErrorCode::BadRequest, ErrorCode::Blocked, ErrorCode::UnknownPost, ErrorCode::UnknownUser];
 
 /// `client` acts as the operators.
-pub(super) async fn run(client: &Client, owner: UserId, key: KeyHash) -> Result<(), ClientError> {
+pub(super) async fn run(client: &Client, owner: UserId, key: UserId) -> Result<(), ClientError> {
     let stored = client.dated_account_record(owner, Collection::ScheduledPost, RecordKey::Id(key)).await?;
     let Some((written, Some(scheduled))) = stored.map(|(at, value)| (at, value.get::<ScheduledPost>())) else {
         return Ok(());

@@ -21,7 +21,7 @@ use crate::retry::Retry;
 use crate::server::caller::Caller;
 use crate::server::state::Gateway;
 use crate::token::Token;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
 use gaggle_client::v2::notification_filter::{is_hidden, matching};
@@ -41,7 +41,7 @@ const BODY_CHARS_MAX: usize = 140;
 pub(super) struct Message<'a> {
     /// The subscriber, and the key of the subscription's record.
     pub(super) owner: UserId,
-    pub(super) key: KeyHash,
+    pub(super) key: UserId,
     /// The timestamp of the entry that caused it.
     pub(super) at: Hlc,
     /// `None` for a notification in the subscriber's list.

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::slot::Slot;
 use crate::retry::Retry;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 
 /// The messages that are being sent: to one service, and in all.
@@ -41,7 +41,7 @@ pub(super) struct PushQueues {
     queued: Semaphore,
     sending: Semaphore,
     /// The end of each subscription's `Retry-After`. Services limit single devices too, so it holds back no others.
-    pauses: Mutex<BTreeMap<KeyHash, Wall>>,
+    pauses: Mutex<BTreeMap<UserId, Wall>>,
 }
 
 struct Service {
@@ -114,7 +114,7 @@ impl PushQueues {
     }
 
     /// Holds back the messages of a subscription.
-    pub(super) fn pause(&self, subscription: KeyHash, now: Wall, until: Wall) {
+    pub(super) fn pause(&self, subscription: UserId, now: Wall, until: Wall) {
         let mut pauses = lock(&self.pauses);
         pauses.retain(|_, until| *until > now);
         if pauses.len() < PAUSES_MAX {
@@ -123,7 +123,7 @@ impl PushQueues {
     }
 
     /// Fails while a subscription is paused.
-    pub(super) fn check_pause(&self, subscription: KeyHash, now: Wall) -> Result<(), Retry> {
+    pub(super) fn check_pause(&self, subscription: UserId, now: Wall) -> Result<(), Retry> {
         let until = lock(&self.pauses).get(&subscription).copied().filter(|until| *until > now);
         until.map_or(Ok(()), |not_before| {
             Err(Retry { not_before, ..Retry::of("the push service has asked for a pause") })

@@ -11,7 +11,7 @@ use crate::server::app_slots::Slots;
 use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
 use gaggle_base::capability;
-use gaggle_base::id::{KeyHash, PostText, PublicKey};
+use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
 use gaggle_protocol::model::posts::app::PostApp;
@@ -106,7 +106,7 @@ pub async fn for_post(gateway: &Gateway, id: Option<&str>) -> Option<Box<PostApp
 /// Looks up an app by its client id.
 pub async fn find_app(gateway: &Gateway, id: &str) -> ApiResult<App> {
     let unknown = || oauth_error("invalid_client", "No app is registered with this client_id");
-    let app: KeyHash = id.parse().map_err(|_| unknown())?;
+    let app: UserId = id.parse().map_err(|_| unknown())?;
     let text = gateway.client().read(reads::auth::app(app)).await;
     if let Err(ClientError::Refused(Refusal { code: ErrorCode::UnknownUser, .. })) = text {
         let slot = Slots::APPS.get(gateway, app).await?.ok_or_else(unknown)?;

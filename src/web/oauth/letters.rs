@@ -5,7 +5,7 @@ use crate::locale::Locale;
 use crate::oauth::mail::Sender;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::reads;
@@ -13,13 +13,7 @@ use gaggle_client::{ClientError, ErrorCode};
 use gaggle_protocol::model::job::Letter;
 
 /// Runs the job with the key `id`, which the entry with the timestamp `cause` has caused.
-pub(crate) async fn run(
-    gateway: &Gateway,
-    id: KeyHash,
-    user: UserId,
-    cause: Hlc,
-    letter: &Letter,
-) -> Result<(), Retry> {
+pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc, letter: &Letter) -> Result<(), Retry> {
     let client = gateway.client();
     match letter {
         Letter::Text(subject, body) => send_now(gateway, id, user, subject, body.clone()).await,
@@ -36,7 +30,7 @@ pub(crate) async fn run(
                 ),
                 Some(Decision::Pending) | None => return Ok(()),
             };
-            send(gateway, id, (user, &to), subject, &body).await
+            send(gateway, id, user, &to, subject, &body).await
         }
         Letter::AddressChanged => {
             let Some(old) = client.read(reads::entrance::replaced_address(user, cause)).await? else { return Ok(()) };
@@ -49,28 +43,22 @@ pub(crate) async fn run(
                  If you did not change it, ask an administrator for a reset link.",
                 handle(&account.name)
             );
-            send(gateway, id, (user, &old.address), "Your e-mail address was changed", &body).await
+            send(gateway, id, user, &old.address, "Your e-mail address was changed", &body).await
         }
     }
 }
 
 /// Sends a message to an account's confirmed address, if it has one. `id` is the key of the job, and identifies the message.
-pub async fn send_now(gateway: &Gateway, id: KeyHash, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
+pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
     let client = gateway.client();
     let addresses = client.read(reads::entrance::addresses(vec![user], client.cluster_time())).await?.pop();
     match addresses.filter(|found| found.is_confirmed).and_then(|found| found.email) {
-        Some(to) => send(gateway, id, (user, &to), subject, &body).await,
+        Some(to) => send(gateway, id, user, &to, subject, &body).await,
         None => Ok(()),
     }
 }
 
-async fn send(
-    gateway: &Gateway,
-    id: KeyHash,
-    (user, to): (UserId, &str),
-    subject: &str,
-    body: &str,
-) -> Result<(), Retry> {
+async fn send(gateway: &Gateway, id: UserId, user: UserId, to: &str, subject: &str, body: &str) -> Result<(), Retry> {
     let Some(config) = &gateway.settings.email else { return Ok(()) };
     let (info, base) = (gateway.info().await, gateway.preferred_base());
     let site = info.name().unwrap_or(&gateway.topology.cluster);

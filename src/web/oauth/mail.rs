@@ -20,7 +20,7 @@ use crate::server::state::Gateway;
 use crate::token::typed_code;
 use gaggle_base::capability;
 use gaggle_base::convert::{address_spellings, text};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::topology::{Email, SmtpSecurity};
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
@@ -192,7 +192,7 @@ pub(crate) struct Sender<'a> {
     pub(crate) config: &'a Email,
     /// Decides which addresses an admin's server may have.
     pub(crate) outbound: &'a Outbound,
-    pub(crate) id: KeyHash,
+    pub(crate) id: UserId,
     /// The site's URL.
     pub(crate) base: &'a str,
 }

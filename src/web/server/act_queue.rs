@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
 use super::subject::Subject;
-use gaggle_base::id::{KeyHash, PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::record::key_of;
@@ -36,7 +36,7 @@ pub(super) struct Mergeable {
 #[derive(Debug)]
 struct RecentWrite {
     /// A hash of its user and its thing.
-    key: KeyHash,
+    key: UserId,
     acknowledged: Instant,
     timestamp: Hlc,
 }
@@ -178,7 +178,7 @@ impl Ticket {
         self.queues.state().recent.iter().rfind(is_earlier).map(|write| write.timestamp)
     }
 
-    fn recent_key(&self, user: UserId) -> KeyHash {
+    fn recent_key(&self, user: UserId) -> UserId {
         key_of([&user.0, self.subject.thing.as_bytes()].concat())
     }
 

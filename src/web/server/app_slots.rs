@@ -13,7 +13,7 @@ use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::token::secret;
-use gaggle_base::id::{KeyHash, PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_client::token_key;
 use gaggle_client::v2::access::AppSlot;
@@ -44,13 +44,13 @@ impl Slots {
         token_key(&format!("{} slot {}", self.0, u16::from_be_bytes([first, second]) % SLOTS))
     }
 
-    async fn read(self, gateway: &Gateway, id: KeyHash) -> ApiResult<Option<(Hlc, Value)>> {
+    async fn read(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<(Hlc, Value)>> {
         let (client, owner) = (gateway.client(), UserId::of(&self.owner(id)));
         Ok(client.read(reads::records::of_account(owner, Collection::AppSlot, RecordKey::Own).or_empty()).await?)
     }
 
     /// The item with this id, unless another has replaced it.
-    pub(crate) async fn get(self, gateway: &Gateway, id: KeyHash) -> ApiResult<Option<AppSlot>> {
+    pub(crate) async fn get(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<AppSlot>> {
         let item = self.read(gateway, id).await?.and_then(|(_, value)| value.get::<AppSlot>());
         Ok(item.filter(|item| UserId::of(&item.key) == id))
     }

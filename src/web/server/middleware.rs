@@ -105,7 +105,7 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     parts.extensions.insert(login.clone());
     let exchange = Exchange::begin(&parts);
     exchange.iter().for_each(|exchange| drop(parts.extensions.insert(Arc::clone(exchange))));
-    let mut response = buffer_body(&gateway, addr, (parts, body), next).await.into_response();
+    let mut response = buffer_body(&gateway, addr, parts, body, next).await.into_response();
     if let Some(exchange) = exchange {
         response = exchange.end(response).await;
     }
@@ -156,7 +156,7 @@ fn is_compressed() -> impl Predicate {
 }
 
 /// Reads the whole body before the handler runs, because apps treat an early response as a broken connection.
-async fn buffer_body(gateway: &Gateway, addr: IpAddr, (mut parts, body): (Parts, Body), next: Next) -> ApiResult {
+async fn buffer_body(gateway: &Gateway, addr: IpAddr, mut parts: Parts, body: Body, next: Next) -> ApiResult {
     // Behind a proxy, nothing else stops one address from occupying every connection with endless bodies.
     let sender = Principal::Address(addr);
     let arriving = (!body.is_end_stream()).then(|| gateway.rate_limits.in_flight(sender)).transpose()?;

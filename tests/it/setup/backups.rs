@@ -99,7 +99,9 @@ pub(super) fn picture(app: &App, post: &str) -> Vec<u8> {
 async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
     let (ports, [a, new, partial]) = (Ports::reserve(), [1, 1, 1].map(Machine::new));
     let [to, key, wrong] = ["to", "key", "wrong"].map(|name| format!("{}/{name}", a.home.path().display()));
-    let (root, recipient, _) = (Path::new(&to), new_key(&key), new_key(&wrong));
+    let root = Path::new(&to);
+    let recipient = new_key(&key);
+    new_key(&wrong);
     a.found_with(&ports, &format!("[backup]\nto = '{to}'\nkeep = 2\nencrypt_to = '{recipient}'")).await;
     let up = a.up();
     a.wait_for("events", "saved and verified the backup 1-").await;

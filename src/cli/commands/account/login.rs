@@ -13,7 +13,7 @@ use crate::profile::{Profile, ProfileFile};
 use crate::runner::{CliCommand, interruptible, on_one_thread};
 use crate::session::{Account, Credentials, Session};
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::{InvalidName, KeyHash, UserId, UserName};
+use gaggle_base::id::{InvalidName, UserId, UserName};
 use gaggle_client::v2::Operation;
 use gaggle_client::{Identity, read_code, stretch_password};
 
@@ -174,7 +174,7 @@ async fn login(context: &Context, arguments: &Login) -> Result<(), Failure> {
 }
 
 /// Names a new device after this machine, so that users can recognise it. A failure does not affect the login.
-async fn name_device(session: &Session, key: KeyHash) {
+async fn name_device(session: &Session, key: UserId) {
     let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     if let Ok(name) = format!("gaggle on {}", machine.trim()).parse() {
         let _ = session.write_anew(Operation::name_device(key, name), None).await;

@@ -47,8 +47,8 @@ impl CliCommand for Invite {
             let until = session.client().time_in(Duration::from_hours(24 * self.days));
             match (&self.undo, &self.back) {
                 (Some(text), back) => end(session, back.as_ref(), text).await,
-                (None, Some(name)) => invite_back(context, session, name, (until, &span)).await,
-                (None, None) => invite(context, session, self.uses, (until, &span)).await,
+                (None, Some(name)) => invite_back(context, session, name, until, &span).await,
+                (None, None) => invite(context, session, self.uses, until, &span).await,
             }
         })
     }
@@ -84,12 +84,7 @@ async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
     found.first().map(|relation| relation.user).ok_or_else(unknown)
 }
 
-async fn invite_back(
-    context: &Context,
-    session: &Session,
-    name: &str,
-    (until, span): (Wall, &str),
-) -> Result<(), Failure> {
+async fn invite_back(context: &Context, session: &Session, name: &str, until: Wall, span: &str) -> Result<(), Failure> {
     let name = &session.local_name(name);
     let (person, code) = (find(session, name).await?, new_code(4)?);
     let profile = session.client().profile(Some(name.to_owned())).await;
@@ -121,10 +116,10 @@ async fn invite_back(
     invited.print(context.output, json!({"code": code, "url": url, "until": rfc3339(until)}), &words)
 }
 
-async fn invite(context: &Context, session: &Session, uses: u32, (until, span): (Wall, &str)) -> Result<(), Failure> {
+async fn invite(context: &Context, session: &Session, uses: u32, until: Wall, span: &str) -> Result<(), Failure> {
     if context.topology()?.topology.registration == Registration::Closed {
         return Err(Failure::usage("registration is closed on this cluster, even with an invite")
-            .hint("set registration = \"invite\" under [people] in the topology file, then run `gaggle restart`"));
+            .hint("run `gaggle config set people.registration invite`"));
     }
     let text = new_code(4)?;
     let op = Operation::invite(&text, until).map_err(invalid)?;

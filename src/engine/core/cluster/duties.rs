@@ -157,7 +157,8 @@ impl Duties {
         &mut self,
         now: Instant,
         from: ProcessId,
-        (duty, epoch): (Duty, Epoch),
+        duty: Duty,
+        epoch: Epoch,
         members: &Membership,
         out: &mut Outputs,
     ) -> Verdict {
@@ -172,7 +173,8 @@ impl Duties {
         &mut self,
         now: Instant,
         from: ProcessId,
-        (duty, heartbeat): (Duty, &Heartbeat),
+        duty: Duty,
+        heartbeat: &Heartbeat,
         members: &Membership,
         out: &mut Outputs,
     ) -> Verdict {

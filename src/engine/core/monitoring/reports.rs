@@ -199,7 +199,8 @@ impl Reports {
     pub(crate) fn report_own(
         &mut self,
         now: Instant,
-        (at, trimmed_before): (Hlc, Hlc),
+        at: Hlc,
+        trimmed_before: Hlc,
         health: HostHealth,
         members: &Membership,
     ) {

@@ -205,7 +205,8 @@ impl Node {
         now: Now,
         client: ClientId,
         number: u64,
-        (epoch, mut result): (Epoch, Result<Response, Refusal>),
+        epoch: Epoch,
+        mut result: Result<Response, Refusal>,
         out: &mut Outputs,
     ) {
         if self.serving.is_deposed_by(epoch) {
@@ -236,7 +237,8 @@ impl Node {
         &mut self,
         now: Now,
         read: ReadId,
-        (epoch, result): (Epoch, Result<(Vec<StreamStep>, VersionVector), Refusal>),
+        epoch: Epoch,
+        result: Result<(Vec<StreamStep>, VersionVector), Refusal>,
         out: &mut Outputs,
     ) {
         if self.serving.is_deposed_by(epoch) {
@@ -251,7 +253,8 @@ impl Node {
         &mut self,
         now: Now,
         client: ClientId,
-        (feed, list): (FeedId, StreamRequest),
+        feed: FeedId,
+        list: StreamRequest,
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,
     ) {
@@ -262,7 +265,7 @@ impl Node {
         let caller = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
         let refusal = match (caller, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {
-                return primary.open_feed(now.mono, (feed, list), (client, key, share), (token, since), out);
+                return primary.open_feed(now.mono, feed, list, (client, key, share), (token, since), out);
             }
             (Ok(_), None) => self.not_serving(),
             (Err(refusal), _) => refusal,

@@ -134,7 +134,7 @@ impl Node {
         if is_sibling || self.is_remote_master(from) {
             self.members.on_heartbeat(now.mono, from, &heartbeat);
             for duty in Duties::ALL {
-                let verdict = self.duties.on_heartbeat(now.mono, from, (duty, &heartbeat), &self.members, out);
+                let verdict = self.duties.on_heartbeat(now.mono, from, duty, &heartbeat, &self.members, out);
                 self.on_verdict(now, duty, verdict, out);
             }
         }
@@ -231,7 +231,7 @@ impl Node {
         if let Some(primary) = self.serving.primary() {
             self.hlc = self.hlc.tick(self.clock_error.wall(now));
             let health = self.monitor.report(now.mono, self.members.drained());
-            self.reports.report_own(now.mono, (self.hlc, primary.store_state().trim), health, &self.members);
+            self.reports.report_own(now.mono, self.hlc, primary.store_state().trim, health, &self.members);
         }
     }
 

@@ -19,7 +19,7 @@ impl Node {
             PeerMessage::Election { duty } => self.duties.on_election(now.mono, from, duty, &self.members, out),
             PeerMessage::Alive { duty } => self.duties.on_alive(now.mono, from, duty),
             PeerMessage::Coordinator { duty, epoch } => {
-                let verdict = self.duties.on_coordinator(now.mono, from, (duty, epoch), &self.members, out);
+                let verdict = self.duties.on_coordinator(now.mono, from, duty, epoch, &self.members, out);
                 self.on_verdict(now, duty, verdict, out);
             }
             PeerMessage::Goodbye => {
@@ -44,7 +44,7 @@ impl Node {
             PeerMessage::FromSender { stream, message } => self.on_sender(now, from, stream, message, out),
             PeerMessage::FromReceiver { stream, message } => {
                 let primary = self.duties.leader(Duty::Serve);
-                self.relay.handle_receiver(now.mono, from, (stream, message), primary, out);
+                self.relay.handle_receiver(now.mono, from, stream, message, primary, out);
             }
             PeerMessage::VectorRequest => out.push(Output::ReadStoreState { asker: from }),
             PeerMessage::VectorResponse { vector } => {
@@ -145,7 +145,7 @@ impl Node {
         let sender = self.config.topology.process(from).filter(|_| !self.serving.is_cloning);
         match self.serving.open_primary().zip(sender) {
             Some((primary, process)) => {
-                primary.handle_sender(now.mono, (from, process.host), stream, message, out);
+                primary.handle_sender(now.mono, from, process.host, stream, message, out);
             }
             None => replication_receiver::refuse(from, stream, out),
         }

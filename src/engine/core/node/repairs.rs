@@ -21,7 +21,7 @@ impl Node {
         match (message, self.serving.primary_mut()) {
             (RepairMessage::Request(request), _) => out.push(Output::ReadRepair { asker: from, request }),
             (RepairMessage::Response(id, finding), Some(primary)) => {
-                primary.on_repair_response(now, self.config.me, (id, finding), out)
+                primary.on_repair_response(now, self.config.me, id, finding, out)
             }
             (RepairMessage::Response(..), None) => {}
             (RepairMessage::Handover(handover), _) => {

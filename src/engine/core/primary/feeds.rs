@@ -14,7 +14,8 @@ impl Primary {
     pub(crate) fn open_feed(
         &mut self,
         now: Instant,
-        (feed, list): (FeedId, StreamRequest),
+        feed: FeedId,
+        list: StreamRequest,
         (client, key, share): (ClientId, PublicKey, Share),
         (token, since): (SessionToken, VersionVector),
         out: &mut Outputs,

@@ -152,14 +152,14 @@ impl Branch {
         let after: Vec<_> = other.held().iter().map(|(origin, _)| (origin, self.held().get(origin))).collect();
         let (batches, mut out) = (read_log(&other.rows, &after, usize::MAX).batches, Outputs::new());
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches }] {
-            primary.handle_sender(now.mono, (relay, host), 1, message, &mut out);
+            primary.handle_sender(now.mono, relay, host, 1, message, &mut out);
         }
         for _ in 0..3 {
             let mut queue: VecDeque<_> = out.drain(..).collect();
             while let Some(output) = queue.pop_front() {
                 if let Output::Send { to, message: PeerMessage::Repair(RepairMessage::Request(request)) } = &output {
                     let finding = request.evaluate(if *to == me { &self.rows } else { &other.rows });
-                    primary.on_repair_response(now.mono, me, (request.id, finding), &mut out);
+                    primary.on_repair_response(now.mono, me, request.id, finding, &mut out);
                 } else if let Output::Persist { id, write, .. } = output {
                     primary.on_persisted(now, self.commit(id, write), &mut out);
                     check(self);

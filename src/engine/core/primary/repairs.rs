@@ -33,7 +33,8 @@ impl Primary {
         &mut self,
         now: Instant,
         me: ProcessId,
-        (id, finding): (u64, Finding),
+        id: u64,
+        finding: Finding,
         out: &mut Outputs,
     ) {
         if let Some(forked) = self.forks.on_response(me, id, &finding, out) {

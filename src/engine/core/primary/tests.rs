@@ -89,7 +89,8 @@ fn waiting_streams_leave_capacity_for_registered_users() {
         let (whose, mut out) = ((ClientId(number), PublicKey([1; 32]), share_of(number)), Outputs::new());
         primary.open_feed(
             at(1).mono,
-            (FeedId(number), LiveList::Home.into()),
+            FeedId(number),
+            LiveList::Home.into(),
             whose,
             (SessionToken::default(), upto(seen)),
             &mut out,
@@ -527,7 +528,7 @@ fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
         let (mut primary, mut out) = (with_peers(&[b, c], store_state(1, None)), Outputs::new());
         let batch = crate::service::commit::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![batch] }] {
-            primary.handle_sender(at(1).mono, ("C1".parse().unwrap(), sender), 1, message, &mut out);
+            primary.handle_sender(at(1).mono, "C1".parse().unwrap(), sender, 1, message, &mut out);
         }
         let Some(Output::Persist { id, .. }) = out.pop() else { panic!("{out:?}") };
         let vector: VersionVector = [(entry.origin, entry.seq)].into_iter().collect();

@@ -105,7 +105,8 @@ impl Relay {
         &mut self,
         now: Instant,
         from: ProcessId,
-        (stream, message): (u64, ReceiverMessage),
+        stream: u64,
+        message: ReceiverMessage,
         primary: Option<ProcessId>,
         out: &mut Outputs,
     ) {

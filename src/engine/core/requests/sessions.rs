@@ -13,7 +13,7 @@ use crate::core::share::Share;
 use crate::wire::client::ServerFrame;
 use gaggle_base::budget::Budget;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{ClientId, Epoch, KeyHash, PublicKey, UserId};
+use gaggle_base::id::{ClientId, Epoch, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Budgets;
@@ -150,7 +150,7 @@ impl Sessions {
     }
 
     /// Counts a two-factor code, from whichever address or gateway it comes: six digits could be guessed from many.
-    pub(crate) fn count_second_factor_attempt(&mut self, now: Instant, password: KeyHash) -> Result<(), Refusal> {
+    pub(crate) fn count_second_factor_attempt(&mut self, now: Instant, password: UserId) -> Result<(), Refusal> {
         self.second_factors.take(now, password, 1).map_err(|wait| {
             let message = format!("too many two-factor codes were tried: try again in {} s", wait.as_secs() + 1);
             Refusal::new(ErrorCode::OverBudget, message)

@@ -11,7 +11,7 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use super::{Attempt, Deliveries, ITEM_LOAD, Progress, QUEUE_KEPT, after};
 use gaggle_base::convert::to_usize;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, ServerId};
@@ -183,7 +183,7 @@ impl World {
         }
     }
 
-    fn receive(&mut self, server: usize, key: KeyHash) -> Result<(), String> {
+    fn receive(&mut self, server: usize, key: UserId) -> Result<(), String> {
         let is_ordered =
             |key: &UserId| !self.written[key].is_concurrent && self.health[server] != Health::Rejecting(*key);
         match self.missing[server].range(..key).find(|earlier| is_ordered(earlier)) {

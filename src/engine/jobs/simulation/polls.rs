@@ -15,7 +15,7 @@ use crate::tasks;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::{KeyHash, PublicKey, RequestId, UserId};
+use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
@@ -72,7 +72,7 @@ impl PollRun {
         Self { world, ballots: Vec::new(), running: Default::default(), mutant }
     }
 
-    fn query(&self, host: usize, key: KeyHash, query: Query) -> Option<QueryResponse> {
+    fn query(&self, host: usize, key: UserId, query: Query) -> Option<QueryResponse> {
         let host = &self.world.hosts[host];
         let request = QueryRequest::new(key, query, Readers::Everybody, host.held());
         request.evaluate(&host.rows).ok()
@@ -114,7 +114,7 @@ impl PollRun {
         }
     }
 
-    fn write_own(&mut self, host: usize, collection: Collection, key: KeyHash, value: Value, id: Option<RequestId>) {
+    fn write_own(&mut self, host: usize, collection: Collection, key: UserId, value: Value, id: Option<RequestId>) {
         let op = Operation::set(collection, RecordKey::Id(key), value);
         let result = self.world.request(host, operator_key(), id, op);
         let is_repeat = |code| [ErrorCode::IdReused, ErrorCode::NotJoined].contains(&code);

@@ -8,7 +8,7 @@ use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::host::{Host, key, user};
 use crate::social::streams::{StreamSubscription, advance_streams};
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{FeedId, KeyHash, PostText, VersionVector};
+use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
@@ -153,7 +153,7 @@ impl Host {
         PostId { author: user(who), request: id.parse().unwrap() }
     }
 
-    pub(crate) fn evaluate(&self, key: KeyHash, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
+    pub(crate) fn evaluate(&self, key: UserId, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
         let high_watermark = self.store_state().vector;
         QueryRequest { scope, ..QueryRequest::new(key, query, Readers::Everybody, high_watermark) }.evaluate(&self.rows)
     }

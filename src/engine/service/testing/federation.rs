@@ -15,7 +15,7 @@ use crate::service::testing::host::{Host, user};
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::tables::{derived, records};
 use gaggle_base::error::Refusal;
-use gaggle_base::id::{KeyHash, PublicKey, UserId};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
@@ -76,7 +76,7 @@ impl Remote<'_> {
         let mut draft = RemoteDraft {
             approver: None,
             post: RemotePost {
-                key: KeyHash::NOBODY,
+                key: UserId::NOBODY,
                 updated: None,
                 body: Body::default(),
                 missing_parent: None,

@@ -8,7 +8,7 @@ use crate::service::commit::{Write, WriteOutcome};
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::moderation;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
@@ -65,7 +65,7 @@ impl Host {
     }
 
     /// Stores a bulk action without running it.
-    pub(crate) fn order_bulk(&mut self, by: Option<u8>, measure: Measure, accounts: &[UserId]) -> KeyHash {
+    pub(crate) fn order_bulk(&mut self, by: Option<u8>, measure: Measure, accounts: &[UserId]) -> UserId {
         let id = key_of(self.fresh_id());
         for (start, part) in (0..).step_by(100).zip(accounts.chunks(100)) {
             let key = RecordKey::Id(part_key(id, start));
@@ -77,21 +77,21 @@ impl Host {
         id
     }
 
-    pub(crate) fn bulk(&mut self, by: Option<u8>, measure: Measure, accounts: &[UserId]) -> KeyHash {
+    pub(crate) fn bulk(&mut self, by: Option<u8>, measure: Measure, accounts: &[UserId]) -> UserId {
         let id = self.order_bulk(by, measure, accounts);
         self.run_bulk(id);
         id
     }
 
     /// Returns whether the undo is stored.
-    pub(crate) fn undo_bulk(&mut self, by: Option<u8>, id: KeyHash) -> bool {
+    pub(crate) fn undo_bulk(&mut self, by: Option<u8>, id: UserId) -> bool {
         let undo = Operation::set(Collection::BulkUndo, RecordKey::Id(id), Value::of(&BulkUndo { by: by.map(user) }));
         let is_stored = self.moderate(None, vec![undo]);
         self.run_bulk(id);
         is_stored
     }
 
-    fn run_bulk(&mut self, id: KeyHash) {
+    fn run_bulk(&mut self, id: UserId) {
         while self.perform(operator_key(), Action::AdvanceBulk(id)).unwrap().outcome.has_more {}
     }
 

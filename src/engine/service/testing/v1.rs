@@ -39,7 +39,8 @@ pub(crate) fn newest_posts(of: PostList, limit: u32) -> Question {
 
 /// Advances version 1 streams by at most so many entries and lookups.
 pub(crate) fn advance_by(
-    (entries, lookups): (usize, usize),
+    entries: usize,
+    lookups: usize,
     rows: &dyn Rows,
     from: &VersionVector,
     upto: &VersionVector,

@@ -7,7 +7,7 @@ use crate::social::bulk::step::{self, Write};
 use crate::social::tables::view::View;
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::command::Outcome;
@@ -17,7 +17,7 @@ use gaggle_protocol::model::requests::operation::Operation;
 const PERMANENT: [ErrorCode; 3] = [ErrorCode::IdReused, ErrorCode::BadRequest, ErrorCode::UnknownUser];
 
 impl Writer<'_> {
-    pub(super) fn advance_bulk(&mut self, request: &CommandRequest, action: KeyHash) -> Result<Performed, Refusal> {
+    pub(super) fn advance_bulk(&mut self, request: &CommandRequest, action: UserId) -> Result<Performed, Refusal> {
         let view = View::new(&self.commit.rows, &self.commit.meta().vector);
         let writes = State::load(view, action).map(|state| step::plan(view, &state, &request.id)).unwrap_or_default();
         let (entries, mut accepted) = (self.commit.meta().entries(), None);

@@ -10,7 +10,7 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
 use crate::social::{bulk, entrance, moderation};
 use gaggle_base::error::Refusal;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::DomainRule;
@@ -154,7 +154,7 @@ pub(super) fn covered_by(view: View<'_>, domain: &str) -> Vec<UserId> {
     all.filter(|user| matches(view, &selection, *user)).collect()
 }
 
-fn invite(view: View<'_>, user: UserId) -> Option<KeyHash> {
+fn invite(view: View<'_>, user: UserId) -> Option<UserId> {
     view.registration(user)?.1.cause.request.as_str().strip_prefix("invite-")?.parse().ok()
 }
 

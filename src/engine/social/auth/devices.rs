@@ -19,7 +19,7 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{KeyHash, PostText, PublicKey, UserId};
+use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
@@ -51,7 +51,7 @@ pub(crate) fn wrong_code() -> Refusal {
 }
 
 /// The account that a key acts for, or why it may not act now.
-pub(crate) fn authenticate(rows: &dyn Rows, key: KeyHash) -> Result<UserId, Refusal> {
+pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
     // An operator is any client that holds a current process key, so operators have no devices. Otherwise a stolen
     // process key could add a lasting device for them, or lock them out.
     if key == operator_id() {
@@ -81,14 +81,14 @@ pub fn named_speaker(rows: &dyn Rows, key: &PublicKey) -> Option<UserId> {
 }
 
 /// [`authenticate`] for a read, which a private site allows only to registered accounts and operators.
-pub(crate) fn authenticate_reader(rows: &dyn Rows, key: KeyHash, readers: Readers) -> Result<UserId, Refusal> {
+pub(crate) fn authenticate_reader(rows: &dyn Rows, key: UserId, readers: Readers) -> Result<UserId, Refusal> {
     let user = authenticate(rows, key)?;
     let may_read = readers == Readers::Everybody || names::registration(rows, user).is_some() || user == operator_id();
     if may_read { Ok(user) } else { Err(not_registered()) }
 }
 
 /// The account of a key; `None` if the key was revoked.
-fn account_of(rows: &dyn Rows, key: KeyHash) -> Option<UserId> {
+fn account_of(rows: &dyn Rows, key: UserId) -> Option<UserId> {
     let device = RecordKey::Id(key);
     let mut owner = None;
     records::each_owner(rows, Collection::Device, &device, &mut |user| {
@@ -103,7 +103,7 @@ fn account_of(rows: &dyn Rows, key: KeyHash) -> Option<UserId> {
 }
 
 /// Whether this host holds the revocation of a key. A key that is merely unknown here may be valid on another host.
-pub(crate) fn is_revoked(rows: &dyn Rows, key: KeyHash) -> bool {
+pub(crate) fn is_revoked(rows: &dyn Rows, key: UserId) -> bool {
     let has_tombstone = || Derived::open(rows).is_some_and(|derived| derived.number(Index::Revoked, &key.0) > 0);
     account_of(rows, key).is_none_or(|user| user == key && has_tombstone())
 }
@@ -142,7 +142,7 @@ pub(crate) fn list(rows: &dyn Rows, user: UserId) -> Vec<Device> {
     all(rows, user).map(|(added, key)| Device { key, added, name: name(key) }).take_while(fits).collect()
 }
 
-fn is_device(rows: &dyn Rows, user: UserId, key: KeyHash) -> bool {
+fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
     let added = match records::last(rows, user, Collection::Device, &RecordKey::Id(key)) {
         Some((at, row)) => row.is_on().then_some(at),
         None => names::registration(rows, user).map(|(at, _)| at).filter(|_| key == user),
@@ -214,7 +214,7 @@ fn check_password(cx: Context<'_>, user: UserId, presented: &str) -> Result<(), 
 }
 
 /// The device that the code with this hash has added to the caller's account.
-fn added_with_code(cx: Context<'_>, hash: KeyHash) -> Option<UserId> {
+fn added_with_code(cx: Context<'_>, hash: UserId) -> Option<UserId> {
     let request = RequestRow::<Payload>::get(cx.rows, cx.user, &code_id(hash))?;
     keys::parse_user(request.subject.get(1..)?)
 }

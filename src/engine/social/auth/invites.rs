@@ -19,7 +19,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{KeyHash, PostText, RequestId, UserId};
+use gaggle_base::id::{PostText, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Registration;
@@ -34,7 +34,7 @@ const INVITE_MAX: Duration = Duration::from_hours(24 * limits::INVITE_DAYS_MAX);
 /// The most invites in a listing.
 const LISTED_MAX: usize = 200;
 
-fn invite(rows: &dyn Rows, hash: KeyHash) -> Option<(Timestamp, RecordRow)> {
+fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
     records::last(rows, operator_id(), Collection::Invite, &RecordKey::Id(hash))
 }
 
@@ -109,7 +109,7 @@ fn used_by(view: View<'_>, id: &RequestId) -> Vec<UserId> {
 }
 
 /// The last of the accounts that registered with an invite, if it has no use left.
-fn used_up_by(view: View<'_>, hash: KeyHash) -> Option<UserId> {
+fn used_up_by(view: View<'_>, hash: UserId) -> Option<UserId> {
     let terms = view.value(operator_id(), Collection::InviteTerms, &RecordKey::Id(hash)).get::<InviteTerms>();
     let mut users = used_by(view, &invite_id(hash));
     if users.len() < terms.map_or(1, |terms| to_usize(terms.max_uses)) { None } else { users.pop() }
@@ -140,7 +140,7 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
 }
 
 /// Rejects the recovery of a deleted account, and the cancellation of an invite that is used up.
-pub(crate) fn check_write(cx: Context<'_>, hash: KeyHash, value: &Value) -> Result<(), Refusal> {
+pub(crate) fn check_write(cx: Context<'_>, hash: UserId, value: &Value) -> Result<(), Refusal> {
     if *value != Value::Off {
         // A lockout would revoke the key with which gateways store what the account sends.
         if names::is_remote(cx.rows, hash) {

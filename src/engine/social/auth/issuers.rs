@@ -14,7 +14,7 @@ use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use gaggle_base::build;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, key_of, operator_id};
@@ -26,7 +26,7 @@ use gaggle_protocol::model::users::admin::{Event, Role};
 const EVENT_DISTANCE_MAX: Duration = Duration::from_secs(60);
 
 /// Whether the staff member who created the invite with this hash has been demoted since, or is suspended.
-pub(super) fn is_invite_void(view: View<'_>, hash: KeyHash) -> bool {
+pub(super) fn is_invite_void(view: View<'_>, hash: UserId) -> bool {
     is_void(view, Collection::InviteTerms, hash, Role::Moderator)
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn inviter(view: View<'_>, user: UserId) -> Option<UserId> {
     issuer(view, Collection::InviteTerms, hash).map(|(issuer, _)| issuer)
 }
 
-fn is_void(view: View<'_>, collection: Collection, key: KeyHash, needed: Role) -> bool {
+fn is_void(view: View<'_>, collection: Collection, key: UserId, needed: Role) -> bool {
     let Some((issuer, issued)) = issuer(view, collection, key) else { return false };
     let grant = records::last(view.rows, operator_id(), Collection::Role, &RecordKey::Account(issuer));
     let is_authorized = grant.is_some_and(|(granted, row)| {
@@ -54,7 +54,7 @@ fn is_void(view: View<'_>, collection: Collection, key: KeyHash, needed: Role) -
 }
 
 /// The staff member whose command began with this record, and when. `None` for an operator.
-fn issuer(view: View<'_>, collection: Collection, key: KeyHash) -> Option<(UserId, Timestamp)> {
+fn issuer(view: View<'_>, collection: Collection, key: UserId) -> Option<(UserId, Timestamp)> {
     let last = |collection, key| records::last(view.rows, operator_id(), collection, &RecordKey::Id(key));
     let (at, row) = last(collection, key)?;
     let event = match last(Collection::AuditLog, key_of(row.cause.request.as_str())) {

@@ -17,7 +17,7 @@ use crate::social::tables::journal;
 use crate::social::tables::view::View;
 use gaggle_base::capability;
 use gaggle_base::error::Reason;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::record::operator_id;
@@ -87,13 +87,13 @@ pub(crate) fn check_version(view: View<'_>) -> Result<(), Refusal> {
 }
 
 /// An action, and the time at which it was ordered.
-pub(crate) fn read(view: View<'_>, id: KeyHash) -> Result<Option<(Hlc, BulkView)>, Refusal> {
+pub(crate) fn read(view: View<'_>, id: UserId) -> Result<Option<(Hlc, BulkView)>, Refusal> {
     check_version(view)?;
     Ok(State::load(view, id).map(|state| (state.ordered, state.into_view(view))))
 }
 
 /// One page of the actions, or of those with a subject.
-pub(crate) fn list(view: View<'_>, subject: Option<KeyHash>, range: TimeRange) -> Listing<BulkView> {
+pub(crate) fn list(view: View<'_>, subject: Option<UserId>, range: TimeRange) -> Listing<BulkView> {
     journal::page(view, Collection::BulkAction, range, |_, record| {
         let action = record.value.get::<BulkAction>()?;
         (subject.is_none() || action.order.subject == subject)

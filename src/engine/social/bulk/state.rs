@@ -3,7 +3,7 @@
 use crate::social::moderation::causes::{History, Write};
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
@@ -12,7 +12,7 @@ use gaggle_protocol::model::users::sanction::{Source, Step};
 
 /// All that is stored of an action, except its accounts.
 pub(crate) struct State {
-    pub(crate) id: KeyHash,
+    pub(crate) id: UserId,
     pub(crate) ordered: Hlc,
     pub(crate) action: BulkAction,
     pub(crate) undo: Option<(Hlc, BulkUndo)>,
@@ -22,7 +22,7 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) fn load(view: View<'_>, id: KeyHash) -> Option<Self> {
+    pub(crate) fn load(view: View<'_>, id: UserId) -> Option<Self> {
         let record = |collection| view.record(operator_id(), collection, &RecordKey::Id(id));
         let position =
             |key| view.value(operator_id(), Collection::BulkProgress, &RecordKey::Id(key)).get().unwrap_or(0);
@@ -84,6 +84,6 @@ impl State {
 }
 
 /// The bulk action that has made a write of a sanction.
-pub(crate) fn action_of(write: &Write) -> Option<KeyHash> {
+pub(crate) fn action_of(write: &Write) -> Option<UserId> {
     if let Step::Impose(Source::Bulk(id)) | Step::Lift(Source::Bulk(id)) = write.step { Some(id) } else { None }
 }

@@ -9,7 +9,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};
 use crate::social::{moderation, roles};
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::credentials::step_id;
@@ -111,7 +111,7 @@ impl Part<'_> {
         self.writes.push(Write { owner, id, record: Record::from_parts(collection, key, value) });
     }
 
-    fn progress(&mut self, key: KeyHash, position: u32) {
+    fn progress(&mut self, key: UserId, position: u32) {
         let key = RecordKey::Id(key);
         let label = [&key.subject(Collection::BulkProgress)[..], &position.to_be_bytes()].concat();
         let record = Record::from_parts(Collection::BulkProgress, key, Value::of(&position));

@@ -87,7 +87,7 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
 
 /// An entry without what it says about other servers; `None` if that is all. Those keep their own data, and a cluster that
 /// imports this one is a new site to them.
-fn without_remote(rows: &dyn Rows, (user, id): (UserId, &RequestId), mut payload: Payload) -> Option<Payload> {
+fn without_remote(rows: &dyn Rows, user: UserId, id: &RequestId, mut payload: Payload) -> Option<Payload> {
     // The log and the deletes of an account can outlast it.
     let id = if let Payload::Revision(revision) = &payload { &revision.post.request } else { id };
     if activity_id::parse(id).is_some() && names::registration(rows, user).is_none() {
@@ -187,7 +187,7 @@ impl Page<'_> {
             return self.push(entry.hlc, entry.user, (entry.request, entry.payload), cursor);
         }
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
-        let payload = without_remote(view.rows, (user, &request), payload);
+        let payload = without_remote(view.rows, user, &request, payload);
         let Some((user, mut payload)) =
             payload.and_then(|payload| exported(user, payload)).filter(|(user, payload)| {
                 !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)

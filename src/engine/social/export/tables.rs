@@ -94,7 +94,7 @@ pub(super) fn walk(view: View<'_>, cursor: &mut ExportCursor, sink: &mut impl Si
                 next = Some(key.to_vec());
                 return Walk::Stop;
             }
-            let new = undelivered(view, table, (key, value), &cursor.held);
+            let new = undelivered(view, table, key, value, &cursor.held);
             if let Some((item, entry)) = new.filter(|(item, (_, payload))| pass_of(view, item, payload) == pass) {
                 let tables = Some(TablePlace { upto: upto.clone(), list, key: keys::after(key) });
                 sink.push_item(&item, entry, &ExportCursor { held: cursor.held.clone(), tables });
@@ -114,7 +114,8 @@ pub(super) fn walk(view: View<'_>, cursor: &mut ExportCursor, sink: &mut impl Si
 fn undelivered(
     view: View<'_>,
     table: Table,
-    (key, value): (&[u8], &[u8]),
+    key: &[u8],
+    value: &[u8],
     delivered: &VersionVector,
 ) -> Option<(Item, (RequestId, Payload))> {
     let item = if table == Table::Names {

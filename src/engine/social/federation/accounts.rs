@@ -21,7 +21,7 @@ use crate::social::posts::federated;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, remote};
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::ScheduledPost;
@@ -129,7 +129,7 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
     }
 }
 
-fn part_key(payload: &Payload) -> Option<KeyHash> {
+fn part_key(payload: &Payload) -> Option<UserId> {
     let Payload::Record(Record { collection: Collection::RemotePart, key: RecordKey::Id(key), .. }) = payload else {
         return None;
     };

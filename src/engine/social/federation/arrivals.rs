@@ -18,7 +18,7 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, meta};
 use crate::social::tables::calendar;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::{capability, limits};
 use gaggle_protocol::model::activity_id::Purpose;
@@ -43,14 +43,14 @@ pub(crate) enum Form {
 pub(crate) struct Arrivals<'a> {
     rows: &'a dyn Rows,
     user: UserId,
-    key: KeyHash,
+    key: UserId,
     /// Each list is in the order of arrival.
     activities: Vec<Stored>,
     undos: Vec<Stored>,
 }
 
 impl<'a> Arrivals<'a> {
-    pub(crate) fn load(rows: &'a dyn Rows, user: UserId, key: KeyHash) -> Self {
+    pub(crate) fn load(rows: &'a dyn Rows, user: UserId, key: UserId) -> Self {
         let [activities, undos] = [Purpose::Activity, Purpose::Undo].map(|purpose| {
             let (first, repeats) = (purpose.id(key), purpose.prefix_of_repeats(key, user).into_bytes());
             let mut found = Vec::from_iter(RequestRow::<Payload>::get(rows, user, &first).map(|row| (first, row)));

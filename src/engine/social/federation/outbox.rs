@@ -54,7 +54,7 @@ const PROFILE: [Collection; 8] = [
 ];
 
 /// The activities of an admitted write, which `owner` makes under the id `id`. The last one may need to read its effect.
-pub(crate) fn activities(cx: Context<'_>, (owner, id): (UserId, &RequestId), payload: &Payload) -> Vec<Outgoing> {
+pub(crate) fn activities(cx: Context<'_>, owner: UserId, id: &RequestId, payload: &Payload) -> Vec<Outgoing> {
     match payload {
         _ if cx.is_import() => Vec::new(),
         Payload::Post(post) => publication(cx, &PostId { author: owner, request: id.clone() }, post),

@@ -29,7 +29,7 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::posts;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
-use gaggle_base::id::{KeyHash, UserId, VersionVector};
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
@@ -49,7 +49,7 @@ pub(super) fn toggle_of(record: &Record) -> Option<(Toggle, UserId)> {
     }
 }
 
-fn id_of((_, row): &Write) -> KeyHash {
+fn id_of((_, row): &Write) -> UserId {
     key_of(row.cause.request.as_str())
 }
 
@@ -88,7 +88,7 @@ impl<'a> History<'a> {
     }
 
     /// The activity of a new write that turns the toggle on. `id` is the key of its request.
-    pub(super) fn turn_on(&self, id: KeyHash) -> Activity {
+    pub(super) fn turn_on(&self, id: UserId) -> Activity {
         self.in_effect().filter(|_| !self.renews_id()).unwrap_or_else(|| Activity::Toggle(id, self.toggle.clone()))
     }
 
@@ -103,7 +103,7 @@ impl<'a> History<'a> {
     }
 
     /// The activities of a new write that turns the toggle off. Another host may have sent what this one does not know.
-    pub(super) fn turn_off(&self, id: KeyHash) -> Vec<Activity> {
+    pub(super) fn turn_off(&self, id: UserId) -> Vec<Activity> {
         let last = self.ended.iter().find(|(_, row)| row.is_on());
         if self.live.is_empty() {
             vec![Activity::Undo(last.map_or(id, id_of), self.toggle.clone())]
@@ -113,7 +113,7 @@ impl<'a> History<'a> {
     }
 
     /// When the activity with this id was written, if it has been undone since.
-    pub(super) fn start_of_undone(&self, id: KeyHash) -> Option<Timestamp> {
+    pub(super) fn start_of_undone(&self, id: UserId) -> Option<Timestamp> {
         self.ended.iter().find(|write| id_of(write) == id).map(|(at, _)| *at)
     }
 

@@ -19,7 +19,7 @@ use crate::social::tables::{names, posts, records, remote};
 use crate::social::viewer::{Filter, Reader, Viewer, consent};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
-use gaggle_base::id::{EntryId, KeyHash, UserId};
+use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Follower;
@@ -197,7 +197,7 @@ fn outbox(view: View<'_>, collection: Collection, after: Option<UserId>) -> Page
     Page { items: keys.iter().filter_map(item).collect(), next: keys.get(limits::OUTBOX_PAGE_MAX - 1).copied() }
 }
 
-fn retraction(view: View<'_>, user: UserId, author: UserId, id: KeyHash) -> Option<Operation> {
+fn retraction(view: View<'_>, user: UserId, author: UserId, id: UserId) -> Option<Operation> {
     let received = Merged::new(view, &[Source::all(Topic::Inbox(author))], None).take(limits::ANSWER_EFFECTS_MAX);
     received.filter(|item| item.user == user && item.kind == Kind::Record).find_map(|item| {
         let record = rows::decode::<RecordRow>(&item.row(view.rows)?)?.record;

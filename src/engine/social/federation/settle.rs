@@ -36,7 +36,7 @@ use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::capability;
-use gaggle_base::id::{KeyHash, RequestId, UserId, VersionVector};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_protocol::model::collection::Collection;
@@ -148,7 +148,7 @@ fn reject(
     commit: &mut Commit<'_, Payload>,
     follower: UserId,
     key: &RecordKey,
-    follow: KeyHash,
+    follow: UserId,
 ) -> Result<(), EntryError> {
     let (RecordKey::Account(actor), Some(next)) = (key, commit.next_id()) else { return Ok(()) };
     let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
@@ -202,7 +202,7 @@ fn is_repeat_undone(rows: &dyn Rows, user: UserId, followee: &RecordKey, after: 
 pub(super) struct Turned {
     pub(super) at: Timestamp,
     /// The key of its activity.
-    key: KeyHash,
+    key: UserId,
     pub(super) is_undone: bool,
 }
 

@@ -10,7 +10,7 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::dates;
 use crate::social::tables::{posts, records, remote};
-use gaggle_base::id::{KeyHash, RequestId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::activity_id::Purpose;
@@ -75,7 +75,7 @@ impl Incoming<'_> {
 
     /// The activity, if only that distinguishes a return to an earlier text from a retry. It does not for a poll, whose
     /// counts arrive in ever new activities with the text of their time.
-    fn distinguishing_update(self) -> Option<KeyHash> {
+    fn distinguishing_update(self) -> Option<UserId> {
         self.draft.post.update.filter(|_| self.draft.post.updated.is_none() && self.draft.poll.is_none())
     }
 
@@ -102,7 +102,7 @@ impl Incoming<'_> {
     ///
     /// Servers also send an update without a date if only counts have changed. They may then render the post differently
     /// and sign the URLs of its files again, so only what a reader sees is compared.
-    fn fingerprint(self, version: Version<'_>) -> KeyHash {
+    fn fingerprint(self, version: Version<'_>) -> UserId {
         let content: RemoteContent =
             remote::assemble(self.rows, self.post.author, &version.remote.body).unwrap_or_default();
         let mut bytes = if self.draft.post.updated.is_some() {

@@ -13,7 +13,7 @@ use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::tables::records;
 use crate::social::tables::scan::Ids;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
@@ -31,7 +31,7 @@ const WRITES_MAX: usize = 1_000;
 pub(crate) struct Write {
     pub(crate) at: Timestamp,
     /// The hash of its request id.
-    pub(crate) key: KeyHash,
+    pub(crate) key: UserId,
     pub(crate) step: Step,
     pub(crate) is_on: bool,
 }
@@ -41,7 +41,7 @@ pub(crate) struct Write {
 pub(crate) struct Cause {
     pub(crate) at: Timestamp,
     /// The key of the write that has added it.
-    pub(crate) key: KeyHash,
+    pub(crate) key: UserId,
     pub(crate) source: Source,
 }
 
@@ -133,7 +133,7 @@ impl History {
     /// Takes a write back, and returns the id and the value with which that is stored. Hosts that agree make one request.
     pub(crate) fn revoke(&mut self, write: Write) -> (RequestId, Value) {
         let step = Step::Revoke(write.key);
-        self.writes.push(Write { key: KeyHash::NOBODY, step, ..write });
+        self.writes.push(Write { key: UserId::NOBODY, step, ..write });
         let value = self.value();
         (step.request_id(&derived_id(if value == Value::On { "on" } else { "off" }, self.user)), value)
     }

@@ -108,7 +108,7 @@ fn for_event(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item, even
         None if record.is_none_or(|record| matches!(record.key, RecordKey::Post(_))) => render(viewer, renderer, item),
         None => None,
     };
-    for_item(viewer, (item, record), post, by.clone())
+    for_item(viewer, item, record, post, by.clone())
 }
 
 /// [`for_edit`], if the viewer accepts it.
@@ -124,7 +124,7 @@ pub(crate) fn of_item(viewer: &Viewer<'_>, item: &Item, post: Option<Rendered>, 
     }
     let toggle = Toggle::of(viewer.view, item);
     let record = toggle.as_ref().and_then(|toggle| toggle.notifying(item));
-    for_item(viewer, (item, record), post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
+    for_item(viewer, item, record, post, by).filter(|one| policy::verdict(viewer, item.user, one) == Verdict::Accept)
 }
 
 /// Whether a post is here only because the viewer has asked to be notified of all posts of its author.
@@ -163,7 +163,8 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
 /// created or refers to, and `by` the name of the item's account, which is not suspended.
 fn for_item(
     viewer: &Viewer<'_>,
-    (item, record): (&Item, Option<&Record>),
+    item: &Item,
+    record: Option<&Record>,
     post: Option<Rendered>,
     by: String,
 ) -> Option<Notification> {

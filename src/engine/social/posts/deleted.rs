@@ -15,7 +15,7 @@ use crate::social::tables::view::View;
 use crate::social::tables::{given_id, posts};
 use crate::social::viewer::{Renderer, Viewer};
 use gaggle_base::build;
-use gaggle_base::id::{KeyHash, RequestId, VersionVector};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::evidence::Evidence;
@@ -35,7 +35,7 @@ pub(crate) fn by_request(viewer: &Viewer<'_>, request: &RequestId) -> Option<Pos
     let first = row.entries.first()?;
     let created = Timestamp { hlc: given_id::among(view.rows, &id, &row.entries)?, origin: first.origin };
     let mut evidence = Evidence {
-        report: KeyHash::NOBODY,
+        report: UserId::NOBODY,
         parties: [viewer.user; 2],
         created,
         edited: None,

@@ -30,7 +30,7 @@ use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::{exclusions, posts};
 use gaggle_base::capability;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -61,7 +61,7 @@ pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, 
 }
 
 /// The request that stores a node.
-pub(crate) fn to_record(hash: KeyHash, node: &ExclusionNode) -> (RequestId, Record) {
+pub(crate) fn to_record(hash: UserId, node: &ExclusionNode) -> (RequestId, Record) {
     let (key, value) = (RecordKey::Id(hash), Value::Typed(tagged::encode(node)));
     (
         uuid::Builder::from_random_bytes(hash.0).into_uuid().into(),
@@ -127,7 +127,7 @@ fn of_all_accounts(rows: &dyn Rows, author: UserId) -> Vec<Exclusion> {
 }
 
 /// The hash of the subtree with these exclusions; `None` if it is empty.
-fn build(author: UserId, exclusions: Vec<Exclusion>, depth: usize, nodes: &mut Nodes) -> Option<KeyHash> {
+fn build(author: UserId, exclusions: Vec<Exclusion>, depth: usize, nodes: &mut Nodes) -> Option<UserId> {
     if exclusions.is_empty() {
         return None;
     }

@@ -1,7 +1,11 @@
 //! Keeps a sanction's toggle equal to its [causes](crate::social::moderation::causes).
 //!
-//! They differ after a moderator has lifted the suspension of an account whose server is blocked, or after each side of a
-//! partition has ended one of two causes. The correction is in the transaction that stores or merges such a write, so no
+//! Suppose that Bob is suspended for two causes: a moderator's decision, and the block of his server. During a partition, one
+//! side lifts the decision and the other ends the block. Each side leaves him suspended for the cause that it still knows.
+//! After the merge no cause remains, but the toggle is on, so it is corrected. The reverse happens if a moderator lifts his
+//! suspension while the server stays blocked.
+//!
+//! The correction is in the transaction that stores or merges such a write, so no
 //! reader sees the wrong value. It is no cause itself, so corrections end once hosts hold the same writes.
 
 use std::collections::BTreeSet;

@@ -10,7 +10,7 @@ use crate::social::tables::policy::long;
 use crate::social::withdrawal::Generations;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::time::micros;
 use gaggle_protocol::model::job::{ScheduledPost, scheduled_key};
 use gaggle_protocol::model::posts::post::Visibility;
@@ -37,7 +37,7 @@ pub(crate) fn check_publication(cx: Context<'_>) -> Result<(), Refusal> {
     scheduled_key(cx.id).filter(|_| cx.is_job()).map_or(Ok(()), |key| check_due(cx, key))
 }
 
-fn check_due(cx: Context<'_>, key: KeyHash) -> Result<(), Refusal> {
+fn check_due(cx: Context<'_>, key: UserId) -> Result<(), Refusal> {
     let stored = cx.view().value(cx.user, Collection::ScheduledPost, &RecordKey::Id(key)).get::<ScheduledPost>();
     let latest = cx.wall.0.saturating_add(micros(CLOCK_SKEW_MAX));
     match stored.is_some_and(|post| post.failure.is_none() && post.at.0 <= latest) {

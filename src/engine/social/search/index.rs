@@ -106,21 +106,21 @@ impl SearchState {
             self.due = 0;
         }
         if let Some((from, end)) = self.holes.pop_first() {
-            let to = write_block(rows, (from, end), BLOCK * block);
+            let to = write_block(rows, from, end, BLOCK * block);
             return self.holes.extend((to < end).then_some((to, end)));
         }
         let newest = (keys::timestamp_of(self.upto).to_vec(), Vec::new());
         let clocks = keys_in(rows, Table::Posts, newest, Direction::Ascending).filter_map(|key| keys::clock(&key));
         let end = clocks.skip(to_usize(BLOCK * block)).find(|clock| *clock > self.upto);
         match end {
-            Some(end) => self.upto = write_block(rows, (self.upto, end), BLOCK * block),
+            Some(end) => self.upto = write_block(rows, self.upto, end, BLOCK * block),
             None => self.due = entries + NEWEST * block,
         }
     }
 }
 
 /// Indexes the first `posts_max` posts of a range, or fewer if they are long. Returns the end of the new block.
-fn write_block(rows: &mut dyn RowsMut, (from, mut to): (Hlc, Hlc), posts_max: u64) -> Hlc {
+fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -> Hlc {
     let (from, has_slices) = (keys::timestamp_of(from), meta::version(rows) >= capability::SHORTCUTS);
     let (mut count, mut bytes, mut last, mut slices) = (0, 0, None, Vec::<(Hlc, String)>::new());
     rows.ascend(Table::Posts, &from, &keys::timestamp_of(to), &mut |key, value| {
@@ -190,7 +190,7 @@ impl<'a> Candidates<'a> {
     }
 
     /// The slices that have all terms, in the block that starts at `from`, up to `to`. `rest` follows the end in its row.
-    fn slices(&self, (from, to): (&[u8], &[u8]), rest: &[u8]) -> Vec<KeyRange> {
+    fn slices(&self, from: &[u8], to: &[u8], rest: &[u8]) -> Vec<KeyRange> {
         let starts = rest.strip_prefix(&[SLICED]);
         let (dictionary, mut common) =
             (Dictionary { has_slices: starts.is_some(), ..dictionary(from) }, None::<BTreeSet<u8>>);
@@ -222,7 +222,7 @@ impl Iterator for Candidates<'_> {
             let Some((end, rest)) = value.split_at_checked(CLOCK) else { return Walk::On };
             (self.ready, to) = match &key[ROW.len()..] {
                 _ if end < &to[..] => (vec![(end.to_vec(), to.clone())], end.to_vec()),
-                from => (self.slices((from, &to), rest), from.to_vec()),
+                from => (self.slices(from, &to, rest), from.to_vec()),
             };
             if self.ready.is_empty() { Walk::On } else { Walk::Stop }
         });

@@ -57,7 +57,7 @@ impl<'a> Scan<'a> {
         let end = before.map_or(vec![u8::MAX], |before| keys::timestamp(before).to_vec());
         let passes = |key: &[u8], row: &[u8]| self.passes(key, row);
         let ranges = Candidates::new(view.rows, words, end).take_while(|(_, to)| *to > start);
-        let items = ranges.flat_map(|(from, to)| Merged::matching(view, (from.max(start.clone()), to), &passes));
+        let items = ranges.flat_map(|(from, to)| Merged::matching(view, from.max(start.clone()), to, &passes));
         self.respond(items, limit)
     }
 

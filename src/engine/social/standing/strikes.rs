@@ -18,7 +18,7 @@ use crate::social::tables::{journal, names};
 use crate::social::{bulk, dates, moderation};
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
@@ -32,14 +32,14 @@ use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike, S
 /// The most strikes that a user sees. With their texts, posts and appeals they fit in one response.
 const STRIKES_MAX: usize = 50;
 
-fn stored<T: for<'a> minicbor::Decode<'a, ()>>(view: View<'_>, of: Collection, key: KeyHash) -> Option<(Hlc, T)> {
+fn stored<T: for<'a> minicbor::Decode<'a, ()>>(view: View<'_>, of: Collection, key: UserId) -> Option<(Hlc, T)> {
     let (at, row) = view.record(operator_id(), of, &RecordKey::Id(key))?;
     Some((at.hlc, row.record.value.get()?))
 }
 
 /// The strike with a key. Release 822c9c7a also stored appeals against suspensions without one, under a key that ends with
 /// the suspension's timestamp.
-fn find(view: View<'_>, account: UserId, key: KeyHash) -> (Hlc, Strike) {
+fn find(view: View<'_>, account: UserId, key: UserId) -> (Hlc, Strike) {
     let since = Hlc(key.0.last_chunk().copied().map_or(0, u64::from_be_bytes));
     stored(view, Collection::Strike, key).unwrap_or_else(|| (since, Strike::new(account, Measure::Suspend, "")))
 }
@@ -58,7 +58,7 @@ pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
     all.into_iter().take(STRIKES_MAX).map(|(key, found)| describe(view, key, found)).collect()
 }
 
-fn describe(view: View<'_>, key: KeyHash, (at, strike): (Hlc, Strike)) -> StrikeView {
+fn describe(view: View<'_>, key: UserId, (at, strike): (Hlc, Strike)) -> StrikeView {
     let rows = view.rows;
     let is_approved = stored::<Decision>(view, Collection::AppealDecision, key).map(|(_, found)| found.is_approved);
     let is_in_force = is_approved != Some(true)
@@ -95,7 +95,7 @@ pub(super) fn appeals(view: View<'_>, is_pending: Option<bool>, range: TimeRange
 }
 
 /// The sanction, the account and the timestamp of the strike that an appeal is against, if that suspends or silences.
-pub(crate) fn appealed_sanction(view: View<'_>, key: KeyHash) -> Option<(Collection, UserId, Hlc)> {
+pub(crate) fn appealed_sanction(view: View<'_>, key: UserId) -> Option<(Collection, UserId, Hlc)> {
     let (_, Appeal { account, .. }) = stored(view, Collection::Appeal, key)?;
     let (at, strike) = find(view, account, key);
     strike.sanction(account).filter(|(of, _)| causes::SANCTIONS.contains(of)).map(|(of, _)| (of, account, at))

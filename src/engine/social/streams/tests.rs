@@ -198,7 +198,7 @@ proptest! {
             let (mut from, mut delivered) = (since.clone(), Vec::new());
             while !from.covers(&shown) {
                 let feeds = [home(1, 1)];
-                let (steps, reached) = advance_by((step, usize::MAX), &host.rows, &from, &shown, &feeds);
+                let (steps, reached) = advance_by(step, usize::MAX, &host.rows, &from, &shown, &feeds);
                 assert!(reached.covers(&from) && reached != from, "the cursor advances");
                 delivered.extend(steps.into_iter().flat_map(|step| new_posts(step.items.unwrap())).map(|post| post.id.to_string()));
                 from = reached;

@@ -11,7 +11,7 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::names;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -98,7 +98,7 @@ pub(crate) fn lock(rows: &dyn Rows, author: UserId) -> Option<Exclusion> {
 }
 
 /// Whether the host has every exclusion of a tree that concerns a reader in this role.
-pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: KeyHash, reader: UserId, role: Role) -> bool {
+pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: UserId, reader: UserId, role: Role) -> bool {
     let concerns_reader = |one: &Exclusion| match one.kind {
         ExclusionKind::Block => true,
         ExclusionKind::Unfollow => role == Role::Follower,
@@ -117,12 +117,12 @@ pub(crate) fn are_stored(rows: &dyn Rows, author: UserId, root: KeyHash, reader:
 }
 
 /// The exclusions in the leaf for an account; `None` if a node on the way is missing.
-pub(crate) fn leaf(rows: &dyn Rows, hash: KeyHash, account: UserId) -> Option<Vec<Exclusion>> {
+pub(crate) fn leaf(rows: &dyn Rows, hash: UserId, account: UserId) -> Option<Vec<Exclusion>> {
     dated_leaf(rows, hash, account).map(|(_, exclusions)| exclusions)
 }
 
 /// [`leaf`] with its timestamp, which is later than those of its exclusions.
-fn dated_leaf(rows: &dyn Rows, mut hash: KeyHash, account: UserId) -> Option<(Timestamp, Vec<Exclusion>)> {
+fn dated_leaf(rows: &dyn Rows, mut hash: UserId, account: UserId) -> Option<(Timestamp, Vec<Exclusion>)> {
     let mut path = exclusion::path(account).into_iter();
     loop {
         let (written, node) = dated_node(rows, hash)?;
@@ -134,17 +134,17 @@ fn dated_leaf(rows: &dyn Rows, mut hash: KeyHash, account: UserId) -> Option<(Ti
 }
 
 /// The node with a hash, if it is stored.
-pub(crate) fn node(rows: &dyn Rows, hash: KeyHash) -> Option<ExclusionNode> {
+pub(crate) fn node(rows: &dyn Rows, hash: UserId) -> Option<ExclusionNode> {
     dated_node(rows, hash).map(|(_, node)| node)
 }
 
-fn dated_node(rows: &dyn Rows, hash: KeyHash) -> Option<(Timestamp, ExclusionNode)> {
+fn dated_node(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, ExclusionNode)> {
     let (written, row) = records::last(rows, operator_id(), Collection::Exclusions, &RecordKey::Id(hash))?;
     Some((written, row.record.value.get()?))
 }
 
 /// The hashes of a root and of the children of each node that `find` returns.
-pub(crate) fn hashes(root: KeyHash, mut find: impl FnMut(KeyHash) -> Option<ExclusionNode>) -> BTreeSet<KeyHash> {
+pub(crate) fn hashes(root: UserId, mut find: impl FnMut(UserId) -> Option<ExclusionNode>) -> BTreeSet<UserId> {
     let (mut found, mut left) = (BTreeSet::new(), vec![root]);
     while let Some(hash) = left.pop() {
         if found.insert(hash) {

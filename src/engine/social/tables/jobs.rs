@@ -4,7 +4,7 @@ use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::social::tables::records;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, ScheduledPost};
@@ -70,7 +70,7 @@ pub(crate) fn each_pending(rows: &dyn Rows, visit: &mut dyn FnMut(Wall, Collecti
 }
 
 /// The keys of an owner's records that are not deleted.
-pub(crate) fn live_keys(rows: &dyn Rows, owner: UserId, collection: Collection) -> Vec<KeyHash> {
+pub(crate) fn live_keys(rows: &dyn Rows, owner: UserId, collection: Collection) -> Vec<UserId> {
     let (prefix, mut found) = ([&[LIVE, collection as u8][..], &owner.0].concat(), Vec::new());
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |row, _| {
         found.extend(row.get(prefix.len()..).and_then(keys::parse_user));

@@ -170,7 +170,7 @@ impl<'a> Merged<'a> {
     }
 
     /// The posts in a range of keys whose rows pass a test, the newest first.
-    pub(crate) fn matching(view: View<'a>, (from, to): (Vec<u8>, Vec<u8>), test: RowTest<'a>) -> Self {
+    pub(crate) fn matching(view: View<'a>, from: Vec<u8>, to: Vec<u8>, test: RowTest<'a>) -> Self {
         Self::of(view, Order::Newest, std::iter::once(Run::new(Range { table: Table::Posts, from, to })), Some(test))
     }
 

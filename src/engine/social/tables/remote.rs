@@ -9,7 +9,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, post_uri};
@@ -79,7 +79,7 @@ pub(crate) fn post_by_uri(rows: &dyn Rows, uri: &str) -> Option<PostId> {
 }
 
 /// [`post_by_uri`] by the hash of the URI.
-pub(crate) fn post_by_key(rows: &dyn Rows, key: KeyHash) -> Option<PostId> {
+pub(crate) fn post_by_key(rows: &dyn Rows, key: UserId) -> Option<PostId> {
     let (prefix, mut item) = (Topic::Uri(key).key(), None);
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |key, value| {
         item = Item::parse(Table::Topics, key, value);
@@ -89,13 +89,13 @@ pub(crate) fn post_by_key(rows: &dyn Rows, key: KeyHash) -> Option<PostId> {
 }
 
 /// The parts of all versions of a remote post.
-pub(crate) fn parts_of(rows: &dyn Rows, post: &PostId) -> Vec<KeyHash> {
+pub(crate) fn parts_of(rows: &dyn Rows, post: &PostId) -> Vec<UserId> {
     let Some(row) = posts::request(rows, post).map(|row| row.with_payload(rows, post.author)) else {
         return Vec::new();
     };
     let first = row.payload.as_ref().and_then(|payload| payload.federated());
     let versions = row.revisions.iter().filter_map(|known| known.change.federated.as_deref()).chain(first);
-    let mut parts: Vec<KeyHash> = versions.flat_map(|one| &one.remote).flat_map(|one| one.body.parts.clone()).collect();
+    let mut parts: Vec<UserId> = versions.flat_map(|one| &one.remote).flat_map(|one| one.body.parts.clone()).collect();
     parts.sort_unstable();
     parts.dedup();
     parts

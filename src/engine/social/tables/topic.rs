@@ -6,7 +6,7 @@ use crate::replica::digest::Digested;
 use crate::replica::keys;
 use crate::replica::payload::{Carriers, Effect};
 use crate::replica::rows::{self, RowsMut, Table};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{ConversationId, PostId};
@@ -50,9 +50,9 @@ pub enum Topic {
     /// All remote posts.
     Remote,
     /// The remote post whose URI has this hash.
-    Uri(KeyHash),
+    Uri(UserId),
     /// The remote replies that wait for the post whose URI has this hash.
-    Orphans(KeyHash),
+    Orphans(UserId),
     /// Each time a remote post was hidden because its server did not find it.
     Missing,
     /// The unrestricted posts of this site. Unlike the others, this list is among the derived rows in Meta.

@@ -93,7 +93,8 @@ impl<'a> View<'a> {
         let Some(memo) = self.memo.filter(|_| self.bound == Bound::Vector) else { return make(*self) };
         let is_provisional = Cell::new(false);
         memo.get_with(
-            (self.rows, key),
+            self.rows,
+            key,
             |AsOf(since, value): &AsOf<V>| self.upto.covers(since).then(|| value.clone()),
             // The value then depends on one card instead of on each absent record.
             |rows| make(View { is_provisional: Some(&is_provisional), ..View::new(&Carded::new(rows), self.upto) }),

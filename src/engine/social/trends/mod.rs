@@ -30,7 +30,7 @@ use crate::social::viewer::{Filter, Interests, Reader, Viewer, embeds};
 use best_first::best_first;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
@@ -76,11 +76,11 @@ pub(crate) fn read_for_staff(view: View<'_>, kind: TrendKind, now: Wall, offset:
 }
 
 /// The hashes of rejected trends among those of one page.
-pub(crate) fn rejected(view: View<'_>, hashes: &[KeyHash]) -> Vec<KeyHash> {
+pub(crate) fn rejected(view: View<'_>, hashes: &[UserId]) -> Vec<UserId> {
     hashes.iter().copied().take(to_usize(PAGE_MAX)).filter(|hash| is_rejected(view, *hash)).collect()
 }
 
-fn is_rejected(view: View<'_>, hash: KeyHash) -> bool {
+fn is_rejected(view: View<'_>, hash: UserId) -> bool {
     records::has_owner(view.rows, Collection::TrendRejection, &RecordKey::Id(hash))
 }
 
@@ -96,7 +96,8 @@ fn page(viewer: &Viewer<'_>, rejected: Rejected, kind: TrendKind, now: Wall, off
         derived::of_newest_posts(
             rows,
             scratch.get_or_insert_default(),
-            (Hlc::at(start(first)), UNINDEXED_POSTS_MAX),
+            Hlc::at(start(first)),
+            UNINDEXED_POSTS_MAX,
             marks,
         )
     });
@@ -146,7 +147,7 @@ impl Week<'_, '_> {
         !self.interests.hides(author) && !self.interests.is_limited(author) && !self.viewer.is_blocked_by(author)
     }
 
-    fn shows(&self, hash: KeyHash) -> bool {
+    fn shows(&self, hash: UserId) -> bool {
         self.rejected == Rejected::Included || !is_rejected(self.viewer.view, hash)
     }
 
@@ -200,13 +201,13 @@ impl Week<'_, '_> {
     }
 
     /// Each day with the numbers of posts and authors that used a name.
-    fn usage(&self, name: KeyHash) -> Vec<(u16, [u32; 2])> {
+    fn usage(&self, name: UserId) -> Vec<(u16, [u32; 2])> {
         let counts = |day| self.derived.counts(Index::Usage(self.kind, day, name), [Count::Posts, Count::Authors]);
         self.days.iter().map(|day| (*day, counts(*day))).collect()
     }
 
     /// The trend of a name, if the viewer sees enough of its authors. Its text comes only from posts that the viewer sees.
-    fn trend(&self, hash: KeyHash) -> Option<Trend> {
+    fn trend(&self, hash: UserId) -> Option<Trend> {
         let authors = |day: u16| self.derived.ids(Index::Uses(self.kind, day, hash)).map(move |author| (day, author));
         let (uses, mut seen) = (self.days.iter().copied().flat_map(authors), BTreeSet::new());
         let counts = |author| self.newcomers.as_ref().is_none_or(|newcomers| !newcomers.has(author));
@@ -225,7 +226,7 @@ impl Week<'_, '_> {
     }
 
     /// An author's first post of a day with a name, and how it spells that.
-    fn example(&self, hash: KeyHash, day: u16, author: UserId) -> Option<(PostId, String)> {
+    fn example(&self, hash: UserId, day: u16, author: UserId) -> Option<(PostId, String)> {
         let at = self.derived.posts_by(Index::UsedIn(self.kind, day, hash), author).next()?;
         let item = self.load(&posts::key(author, at))?;
         let (_, name) = derived::trend_names(&PostRow::decode(&item.row(self.viewer.view.rows)?)?).remove(&hash)?;

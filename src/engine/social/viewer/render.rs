@@ -154,8 +154,10 @@ impl<'a> Renderer<'a> {
         let row = item.row(rows)?;
         if item.kind == Kind::Post {
             return Some(self.post(
-                (item.timestamp, item.entries.seq),
-                (item.user, item.timestamp),
+                item.timestamp,
+                item.entries.seq,
+                item.user,
+                item.timestamp,
                 PostRow::decode(&row)?,
             ));
         }
@@ -165,7 +167,7 @@ impl<'a> Renderer<'a> {
         let (since, _) = self.view.turned_on(item.user, record.collection, &record.key)?;
         let (at, row) = posts::find(rows, id).filter(|_| since == item.timestamp)?;
         let row = PostRow::decode(&row).filter(|row| self.view.sees(at, &row.cause.entries))?;
-        let mut post = self.post((item.timestamp, item.entries.seq), (id.author, at), row);
+        let mut post = self.post(item.timestamp, item.entries.seq, id.author, at, row);
         if record.collection == Collection::Boost {
             let details = &mut post.0.details;
             details.boosted_by = Some(self.name(item.user));
@@ -184,15 +186,17 @@ impl<'a> Renderer<'a> {
         let entries = Carriers { seq: Seq::ZERO, also: Vec::new() };
         let cause = Cause { entries, request: id.request.clone(), revised: false };
         let row = PostRow { cause, text: &text, reply_to, presentation, extension };
-        let mut post = self.post((created, Seq::ZERO), (id.author, created), row);
+        let mut post = self.post(created, Seq::ZERO, id.author, created, row);
         post.0.details.edited = edited;
         self.counted(post)
     }
 
     fn post(
         &mut self,
-        (timestamp, seq): (Timestamp, Seq),
-        (author, created): (UserId, Timestamp),
+        timestamp: Timestamp,
+        seq: Seq,
+        author: UserId,
+        created: Timestamp,
         row: PostRow<'_>,
     ) -> Uncounted {
         let PostRow { cause, text, reply_to, presentation, extension } = row;

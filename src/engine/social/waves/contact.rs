@@ -13,7 +13,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, PostId};
@@ -123,6 +123,6 @@ fn thread(rows: &dyn Rows, author: UserId, post: &Post) -> Option<UserId> {
     root.map(|root| key_of(root.key())).or_else(|| post.extension.federated.as_ref()?.missing_parent())
 }
 
-fn short(hash: KeyHash) -> u32 {
+fn short(hash: UserId) -> u32 {
     hash.0.first_chunk().copied().map_or(0, u32::from_be_bytes)
 }

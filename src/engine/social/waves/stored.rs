@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::sketch::agreement;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::numbered;
@@ -103,7 +103,7 @@ pub(crate) fn groups(view: View<'_>) -> Vec<Group> {
 }
 
 /// The id of the case that has the wave with this [subject].
-pub(crate) fn case_of(view: View<'_>, key: KeyHash) -> Option<Hlc> {
+pub(crate) fn case_of(view: View<'_>, key: UserId) -> Option<Hlc> {
     groups(view).iter().map(Group::ids).find(|ids| ids.iter().any(|id| subject(*id) == key))?.pop_first()
 }
 

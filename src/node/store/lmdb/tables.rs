@@ -196,7 +196,7 @@ impl Places {
         let range = key_range(from, to).map(shorten);
         let up = range.filter(|_| order.is_lt()).map(|range| self.plain.range(txn, &range)).transpose()?;
         let down = range.filter(|_| order.is_gt()).map(|range| self.plain.rev_range(txn, &range)).transpose()?;
-        let old = range.and(self.old).map(|old| old.range(txn, (from, to), order)).transpose()?;
+        let old = range.and(self.old).map(|old| old.range(txn, from, to, order)).transpose()?;
         let mut plain = up.into_iter().flatten().chain(down.into_iter().flatten()).peekable();
         let mut old = old.into_iter().flatten().peekable();
         Ok(std::iter::from_fn(move || {

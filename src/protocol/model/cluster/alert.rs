@@ -2,7 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
-use gaggle_base::id::{HostId, KeyHash, UserId, UserName};
+use gaggle_base::id::{HostId, UserId, UserName};
 use gaggle_base::time::Wall;
 
 /// A line of `gaggle status`, with an identity that survives changes of the figures in it.
@@ -102,7 +102,7 @@ pub enum Channel {
 pub enum StaffTopic {
     /// The incident whose record has this key.
     #[n(0)]
-    Incident(#[n(0)] KeyHash),
+    Incident(#[n(0)] UserId),
     /// A new report.
     #[n(1)]
     Report,

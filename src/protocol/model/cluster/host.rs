@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use minicbor::{Decode, Encode};
 
-use gaggle_base::id::{HostId, KeyHash, PublicKey, UserId};
+use gaggle_base::id::{HostId, PublicKey, UserId};
 
 /// The processes of every enrolled host: a master, two workers and a connector.
 pub const PROCESSES: usize = 4;
@@ -48,7 +48,7 @@ pub struct Member {
     pub founder: UserId,
     /// The id of the token that it used; `None` for the first host.
     #[n(3)]
-    pub token: Option<KeyHash>,
+    pub token: Option<UserId>,
     #[n(4)]
     pub name: HostId,
     #[n(5)]
@@ -68,7 +68,7 @@ impl Member {
 pub struct Relocation {
     /// The id of the member.
     #[n(0)]
-    pub id: KeyHash,
+    pub id: UserId,
     /// When it moved, in microseconds since 1970, and after every relocation that its author knew.
     #[n(1)]
     pub stamp: u64,
@@ -94,7 +94,7 @@ pub struct Grant {
     pub expires: u64,
     /// The hash of the configuration that the new machine starts with.
     #[n(4)]
-    pub configuration: KeyHash,
+    pub configuration: UserId,
 }
 
 /// The permanent removal of a member, or revocation of a token.
@@ -103,7 +103,7 @@ pub struct Grant {
 pub struct Removal {
     /// The id of the member or token, which is also the key of this record.
     #[n(0)]
-    pub id: KeyHash,
+    pub id: UserId,
 }
 
 /// A piece of the configuration for new machines, which may exceed the size of one record.
@@ -112,7 +112,7 @@ pub struct Removal {
 pub struct ConfigurationPart {
     /// The hash of the whole configuration.
     #[n(0)]
-    pub configuration: KeyHash,
+    pub configuration: UserId,
     /// Its position, from zero.
     #[n(1)]
     pub index: u32,

@@ -7,7 +7,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::conversation::ConversationId;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 
 /// Who may read a post, from the widest audience to the narrowest.
@@ -83,7 +83,7 @@ pub struct Audience {
     /// The root of the author's exclusions when the text was written. No client gets it. Since version 10.
     #[n(210)]
     #[doc(hidden)]
-    pub exclusions: Option<KeyHash>,
+    pub exclusions: Option<UserId>,
     /// The accounts that edits of a remote post have added as readers, sorted. They do not join its conversation. No entry
     /// has this field.
     #[n(211)]

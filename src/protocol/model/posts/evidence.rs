@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use super::post::{PostExtension, PostId, Presentation};
 use crate::model::tagged;
 use crate::order::Timestamp;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
@@ -15,7 +15,7 @@ use gaggle_base::time::Hlc;
 pub struct Evidence {
     /// The key of the report's triage.
     #[n(0)]
-    pub report: KeyHash,
+    pub report: UserId,
     /// The reporter and the author. The report ends if either account is deleted.
     #[n(1)]
     pub parties: [UserId; 2],

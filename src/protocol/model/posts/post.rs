@@ -15,7 +15,7 @@ use crate::model::remote::Federated;
 use crate::model::tagged::{self, positional};
 use crate::model::text::Syntax;
 use gaggle_base::convert::join;
-use gaggle_base::id::{KeyHash, Language, PostText, RequestId, UserId, is_word};
+use gaggle_base::id::{Language, PostText, RequestId, UserId, is_word};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
@@ -435,7 +435,7 @@ pub struct Change {
     /// The root of the author's exclusions at an edit of a restricted post. Since version 10.
     #[n(210)]
     #[doc(hidden)]
-    pub exclusions: Option<KeyHash>,
+    pub exclusions: Option<UserId>,
     /// Replaces that of the post. In a request of a local account, any value lets the post leave the site.
     #[n(240)]
     #[doc(hidden)]
@@ -571,7 +571,7 @@ struct ReadableChange {
     #[serde(skip)]
     audience: Option<Box<Audience>>,
     #[serde(skip)]
-    exclusions: Option<KeyHash>,
+    exclusions: Option<UserId>,
     #[serde(skip)]
     federated: Option<Box<Federated>>,
 }

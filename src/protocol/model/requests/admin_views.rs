@@ -8,13 +8,13 @@ use super::response::PostView;
 use crate::model::record::key_of;
 use crate::model::users::account::Profile;
 use crate::model::users::admin::{Event, Report, Triage};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 impl Triage {
     /// The key of the triage of a report. Reporters choose their keys, so those alone may collide.
-    pub fn key(reporter: UserId, report: KeyHash) -> KeyHash {
+    pub fn key(reporter: UserId, report: UserId) -> UserId {
         key_of([reporter.0, report.0].concat())
     }
 }
@@ -49,17 +49,17 @@ impl Announcement {
     }
 
     /// The key of an announcement, and of its dismissals.
-    pub fn key(id: Hlc) -> KeyHash {
+    pub fn key(id: Hlc) -> UserId {
         UserId((u128::from(id.0) << 64).to_be_bytes())
     }
 
     /// The id in the key of an announcement.
-    pub fn id_in(key: KeyHash) -> Hlc {
+    pub fn id_in(key: UserId) -> Hlc {
         Hlc(key.0.first_chunk().copied().map_or(0, u64::from_be_bytes))
     }
 
     /// The key of a reaction. It starts with the id, so that one scan finds all reactions to an announcement.
-    pub fn reaction_key(id: Hlc, name: &str) -> KeyHash {
+    pub fn reaction_key(id: Hlc, name: &str) -> UserId {
         let mut key = key_of(name);
         key.0[..8].copy_from_slice(&id.0.to_be_bytes());
         key
@@ -132,7 +132,7 @@ pub struct AccountView {
 pub struct ReportView {
     /// The key of its triage.
     #[n(0)]
-    pub key: KeyHash,
+    pub key: UserId,
     #[n(1)]
     pub report: Report,
     #[n(2)]

@@ -106,7 +106,7 @@ pub enum Action {
     UpdateFilter(#[n(0)] FilterUpdate, #[n(1)] Vec<Operation>),
     /// Applies or undoes the next part of a bulk action. Only for operators, since cluster version 14.
     #[n(144)]
-    AdvanceBulk(#[n(0)] gaggle_base::id::KeyHash),
+    AdvanceBulk(#[n(0)] gaggle_base::id::UserId),
     /// Ends some follows of a remote account, if a suspension of this time still holds. Only for operators, since
     /// cluster version 15.
     #[n(184)]

@@ -9,7 +9,7 @@ use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Query;
 use crate::model::users::access::InviteTerms;
 use crate::model::users::account::Login;
-use gaggle_base::id::{InvalidName, KeyHash, PostText, PublicKey, RequestId, UserId};
+use gaggle_base::id::{InvalidName, PostText, PublicKey, RequestId, UserId};
 use gaggle_base::time::Wall;
 
 /// The prefix of a code that a user grants to an app. Only a gateway may exchange it, because the gateway limits the app
@@ -22,12 +22,12 @@ pub fn token_key(token: &str) -> PublicKey {
 }
 
 /// The stored hash of a code.
-pub fn code_key(code: &str) -> KeyHash {
+pub fn code_key(code: &str) -> UserId {
     UserId::of(&PublicKey(blake3::derive_key("gaggle device code", code.as_bytes())))
 }
 
 /// The stored hash of an invite. Users may type an invite in capitals.
-pub fn invite_key(text: &str) -> KeyHash {
+pub fn invite_key(text: &str) -> UserId {
     UserId::of(&PublicKey(blake3::derive_key("gaggle invite", text.trim().to_lowercase().as_bytes())))
 }
 
@@ -37,12 +37,12 @@ pub fn recovery_text(user: UserId, code: &str) -> String {
 }
 
 /// The id of the one request that uses a code.
-pub fn code_id(code: KeyHash) -> RequestId {
+pub fn code_id(code: UserId) -> RequestId {
     derived_id("code", code)
 }
 
 /// The id of the one request that uses an invite.
-pub fn invite_id(invite: KeyHash) -> RequestId {
+pub fn invite_id(invite: UserId) -> RequestId {
     derived_id("invite", invite)
 }
 
@@ -61,7 +61,7 @@ pub fn factors(text: &str) -> (&str, Option<&str>) {
 
 /// A request id that is derived from a hash.
 #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
-pub fn derived_id(purpose: &'static str, hash: KeyHash) -> RequestId {
+pub fn derived_id(purpose: &'static str, hash: UserId) -> RequestId {
     format!("{purpose}-{hash}").parse().expect("a derived id is valid")
 }
 
@@ -104,7 +104,7 @@ impl Operation {
     }
 
     /// Labels one of the caller's devices.
-    pub fn name_device(key: KeyHash, name: PostText) -> Self {
+    pub fn name_device(key: UserId, name: PostText) -> Self {
         Self::set(Collection::DeviceName, RecordKey::Id(key), Value::Text(name))
     }
 
@@ -133,7 +133,7 @@ impl Operation {
     /// The hash of the password, if this login presents a two-factor code. Guesses are counted under that hash, so an
     /// attacker without the password cannot use up an account's attempts.
     #[doc(hidden)]
-    pub fn second_factor_guess(&self) -> Option<KeyHash> {
+    pub fn second_factor_guess(&self) -> Option<UserId> {
         let Self::Record(Record { collection: Collection::Password, value: Value::Text(text), .. }) = self else {
             return None;
         };
@@ -142,7 +142,7 @@ impl Operation {
     }
 
     /// Revokes one of the caller's devices.
-    pub fn revoke_device(key: KeyHash) -> Self {
+    pub fn revoke_device(key: UserId) -> Self {
         Self::set(Collection::Device, RecordKey::Id(key), Value::Off)
     }
 

@@ -21,7 +21,7 @@ use crate::model::users::personal::PersonalQuery;
 use crate::model::users::selection::Selection;
 use crate::model::users::wave::WaveQuery;
 use crate::order::Timestamp;
-use gaggle_base::id::{Hashtag, KeyHash, UserId, VersionVector, spelling};
+use gaggle_base::id::{Hashtag, UserId, VersionVector, spelling};
 use gaggle_base::time::{Hlc, Wall};
 
 /// Which posts a client can handle. Private and direct posts are called *restricted*, and the scope decides whether the
@@ -291,10 +291,10 @@ pub enum AdminQuery {
     ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
     /// The bulk action with this id, if there is one. Since cluster version 14.
     #[n(144)]
-    BulkAction(#[n(0)] KeyHash),
+    BulkAction(#[n(0)] UserId),
     /// One page of bulk actions, or of those with this subject. Since cluster version 14.
     #[n(145)]
-    BulkActions(#[n(0)] Option<KeyHash>, #[n(1)] TimeRange),
+    BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
     /// One page of local and remote accounts. This and the next seven need cluster version 14.
     #[n(146)]
     Selected(#[n(0)] Box<Selection>, #[n(1)] TimeRange),
@@ -327,7 +327,7 @@ pub enum AdminQuery {
     Trends(#[n(0)] TrendKind, #[n(1)] Wall, #[n(2)] u32, #[n(3)] u32),
     /// Those of these trends that staff have rejected.
     #[n(154)]
-    RejectedTrends(#[n(0)] Vec<KeyHash>),
+    RejectedTrends(#[n(0)] Vec<UserId>),
     /// One page of the senders in the case of a wave, before a timestamp. Since cluster version 15.
     #[n(155)]
     WaveSenders(#[n(0)] Hlc, #[n(1)] Option<Hlc>),
@@ -411,7 +411,7 @@ pub enum Query {
     Record(#[n(0)] Collection, #[n(1)] RecordKey<String>),
     /// The registration of an OAuth app.
     #[n(11)]
-    App(#[n(0)] KeyHash),
+    App(#[n(0)] UserId),
     /// The hashtags of public posts that start with a text.
     #[n(12)]
     Hashtags(#[n(0)] String),
@@ -440,7 +440,7 @@ pub enum Query {
     Conversation(#[n(0)] ConversationId),
     /// One page of a collection of the cluster's own records, after a key. Only for operators.
     #[n(18)]
-    ClusterRecords(#[n(0)] Collection, #[n(1)] Option<KeyHash>),
+    ClusterRecords(#[n(0)] Collection, #[n(1)] Option<UserId>),
     /// The files that the URL of an account's upload serves at a time, as a value. Only for gateways.
     #[n(20)]
     MediaFiles(#[n(0)] UserId, #[n(1)] MediaId, #[n(2)] Wall),
@@ -496,7 +496,7 @@ pub enum Query {
     Activity(#[n(0)] Wall),
     /// The state of an app's own token, by the hash of its key, as a value. Only for gateways.
     #[n(33)]
-    AppToken(#[n(0)] KeyHash),
+    AppToken(#[n(0)] UserId),
     /// The background jobs that are due at a time, and those of the entries after a cursor, as a value. Only for gateways.
     #[n(40)]
     Jobs(#[n(0)] VersionVector, #[n(1)] Wall),

@@ -6,7 +6,7 @@ use super::time_range::TimeRange;
 use crate::model::federation::Object;
 use crate::model::record::Value;
 use crate::model::users::standing::Severance;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 
 /// A read about the effects of moderation. Only gateways and operators send it, since cluster version 14.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -36,7 +36,7 @@ pub enum StandingQuery {
     RemovedMedia(#[n(0)] TimeRange),
     /// Whether each of these remote posts and profiles is visible, and has the file with that key.
     #[n(7)]
-    ServedMedia(#[n(0)] Vec<(Object, KeyHash)>),
+    ServedMedia(#[n(0)] Vec<(Object, UserId)>),
     /// Those of these accounts that are suspended and locked. Since version 15.
     #[n(8)]
     Locked(#[n(0)] Vec<UserId>),

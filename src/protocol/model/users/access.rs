@@ -2,7 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
-use gaggle_base::id::{KeyHash, PublicKey, UserId, UserName};
+use gaggle_base::id::{PublicKey, UserId, UserName};
 use gaggle_base::time::{Hlc, Wall};
 
 /// What an invite has besides its expiry. The record key is the invite's hash. An invite without terms has one use.
@@ -23,7 +23,7 @@ pub struct InviteTerms {
 pub struct OpenInvite {
     /// The hash of its text.
     #[n(0)]
-    pub id: KeyHash,
+    pub id: UserId,
     #[n(1)]
     pub terms: InviteTerms,
     #[n(2)]

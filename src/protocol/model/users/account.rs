@@ -8,7 +8,7 @@ use crate::model::media::files::MediaFiles;
 use crate::model::posts::post::Visibility;
 use crate::model::remote::{RemoteProfile, VerifiedLink};
 use crate::model::tagged::positional;
-use gaggle_base::id::{KeyHash, PostText, PublicKey, UserId, UserName};
+use gaggle_base::id::{PostText, PublicKey, UserId, UserName};
 use gaggle_base::time::{Hlc, Wall};
 
 /// An entry that claims a name for a key. The entry's user is the hash of that key.
@@ -33,7 +33,7 @@ pub struct Login {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Device {
     /// The hash of the key.
-    pub key: KeyHash,
+    pub key: UserId,
     /// When it was added.
     pub added: Hlc,
     /// Its label; empty if it has none.

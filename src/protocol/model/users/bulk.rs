@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use crate::model::key::key_of;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 
 /// The accounts of one action. Its list is stored before the request returns, so this bounds that wait.
 pub const ACCOUNTS_MAX: usize = 100_000;
@@ -56,7 +56,7 @@ pub struct BulkOrder {
     pub text: String,
     /// The case that it decides, such as a wave.
     #[n(3)]
-    pub subject: Option<KeyHash>,
+    pub subject: Option<UserId>,
 }
 
 /// The record of an action. It follows the parts of its list of accounts, and never changes.
@@ -85,7 +85,7 @@ pub struct BulkUndo {
 #[expect(clippy::struct_excessive_bools, reason = "all four combinations occur")]
 pub struct BulkView {
     #[n(0)]
-    pub id: KeyHash,
+    pub id: UserId,
     #[n(1)]
     pub order: BulkOrder,
     #[n(2)]
@@ -104,7 +104,7 @@ pub struct BulkView {
 }
 
 /// The key of the part of an action's list that starts at this position.
-pub fn part_key(action: KeyHash, start: u32) -> KeyHash {
+pub fn part_key(action: UserId, start: u32) -> UserId {
     key_of(format!("{action} {start}"))
 }
 
@@ -125,12 +125,12 @@ impl Pass {
 
     /// The id of one of its writes. It is the same on every host, so repeated writes merge into the earliest.
     #[expect(clippy::expect_used, reason = "a short word and hexadecimal digits are a valid id")]
-    pub fn request_id(self, action: KeyHash, label: &[u8]) -> RequestId {
+    pub fn request_id(self, action: UserId, label: &[u8]) -> RequestId {
         format!("{}{action}-{:.24}", self.prefix(), key_of(label).to_string()).parse().expect("a derived id is valid")
     }
 
     /// The action whose pass has made the write with this id.
-    pub fn action_of(self, id: &RequestId) -> Option<KeyHash> {
+    pub fn action_of(self, id: &RequestId) -> Option<UserId> {
         id.as_str().strip_prefix(self.prefix())?.split_once('-')?.0.parse().ok()
     }
 
@@ -140,7 +140,7 @@ impl Pass {
     }
 
     /// The key of its position. Each position is written under an id of its own, so the last write is the highest.
-    pub fn progress_key(self, action: KeyHash) -> KeyHash {
+    pub fn progress_key(self, action: UserId) -> UserId {
         key_of(format!("{}{action}", self.prefix()))
     }
 }

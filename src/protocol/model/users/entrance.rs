@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::collection::Collection;
 use crate::model::key::key_of;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The bits that precede an IPv4 address in its IPv6 form.
@@ -102,7 +102,7 @@ pub enum EmailBlock {
 
 impl EmailBlock {
     /// The key of its record.
-    pub fn key(&self) -> KeyHash {
+    pub fn key(&self) -> UserId {
         match self {
             Self::Domain(domain) => key_of(format!("@{domain}")),
             Self::Canonical(hash) => key_of(hash),
@@ -118,7 +118,7 @@ pub struct Applicant {
     pub user: UserId,
     /// The hash of the stretched password.
     #[n(1)]
-    pub password: KeyHash,
+    pub password: UserId,
 }
 
 /// The state of a sign-up that needs approval.

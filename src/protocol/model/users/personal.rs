@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::posts::post::PostId;
 use crate::model::posts::post::Visibility;
-use gaggle_base::id::{KeyHash, RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
 /// Which replies of its members a list shows, besides those to the owner and to themselves.
@@ -279,7 +279,7 @@ pub enum PersonalQuery {
     DeletedBy(#[n(0)] RequestId),
     /// Whether the device with this id is known to be revoked, as a value.
     #[n(253)]
-    IsRevoked(#[n(0)] KeyHash),
+    IsRevoked(#[n(0)] UserId),
     /// Up to so many of the caller's notifications before a position, without the late ones that have yet to move.
     /// The first page also has the state.
     #[n(254)]

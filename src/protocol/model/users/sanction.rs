@@ -7,7 +7,7 @@ use minicbor::{Decode, Encode};
 
 use super::bulk::Pass;
 use crate::model::key::key_of;
-use gaggle_base::id::{KeyHash, RequestId};
+use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Wall;
 
 const BLOCK: &str = "domain-";
@@ -25,7 +25,7 @@ pub enum Source {
     Decision,
     /// The bulk action with this id, which may be the suspension of a wave.
     #[n(1)]
-    Bulk(#[n(0)] KeyHash),
+    Bulk(#[n(0)] UserId),
     /// The site's rule for the account's server.
     #[n(2)]
     Block,
@@ -51,7 +51,7 @@ pub enum Step {
     /// Ends the cause that a block or the account's server has added.
     Unblock,
     /// Takes back the step whose request id has this hash, after an undo or an appeal.
-    Revoke(KeyHash),
+    Revoke(UserId),
     /// Only makes the toggle agree with the causes.
     Derive,
     /// Replaces all causes by at most one. Earlier releases wrote this once they had found that no other remained.
@@ -116,7 +116,7 @@ pub struct CauseView {
     pub reason: String,
     /// The key of the strike against which the user can appeal.
     #[n(5)]
-    pub strike: Option<KeyHash>,
+    pub strike: Option<UserId>,
     /// Whether its bulk action suspends a wave.
     #[n(6)]
     pub is_wave: bool,

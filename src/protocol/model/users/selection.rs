@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::admin::AccountFilter;
 use super::entrance::{Addresses, IpRange};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 
 /// Where an account is at home.
@@ -33,7 +33,7 @@ pub struct Selection {
     pub domain: Option<String>,
     /// The hash of the invite that it registered with.
     #[n(3)]
-    pub invite: Option<KeyHash>,
+    pub invite: Option<UserId>,
     /// The name of the account that created that invite.
     #[n(4)]
     pub invited_by: Option<String>,
@@ -78,7 +78,7 @@ impl Selection {
 pub struct Invitation {
     /// The hash of its text.
     #[n(0)]
-    pub invite: KeyHash,
+    pub invite: UserId,
     /// The member of staff who created it.
     #[n(1)]
     pub by: Option<UserId>,

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::admin::{Report, Role};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
 /// The time that one group of notifications spans, in microseconds.
@@ -40,7 +40,7 @@ pub enum Subject {
         #[n(0)]
         by: UserId,
         #[n(1)]
-        key: KeyHash,
+        key: UserId,
     },
     /// Somebody has signed up, or has applied to.
     #[n(1)]
@@ -111,7 +111,7 @@ impl Subject {
 pub struct NoticeView {
     /// The key of its record.
     #[n(0)]
-    pub key: KeyHash,
+    pub key: UserId,
     #[n(1)]
     pub subject: Subject,
     /// The name of the account that is reported, signs up or appeals, or the id of a wave's case. Otherwise empty.

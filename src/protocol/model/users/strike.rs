@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 
 use crate::model::key::key_of;
 use crate::model::posts::post::PostId;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 
@@ -71,7 +71,7 @@ impl Strike {
     }
 
     /// The key of a strike. It starts with the account, so that one scan finds that account's strikes.
-    pub fn key(account: UserId, seed: impl AsRef<[u8]>) -> KeyHash {
+    pub fn key(account: UserId, seed: impl AsRef<[u8]>) -> UserId {
         let mut key = key_of(seed);
         key.0[..8].copy_from_slice(&account.0[..8]);
         key
@@ -104,7 +104,7 @@ pub struct Decision {
 #[cbor(map)]
 pub struct StrikeView {
     #[n(0)]
-    pub key: KeyHash,
+    pub key: UserId,
     #[n(1)]
     pub strike: Strike,
     #[n(2)]

@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::Serialize;
 
 use crate::model::key::key_of;
-use gaggle_base::id::{KeyHash, UserId, VersionVector};
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 
 /// The number of hash functions in a sketch.
@@ -33,7 +33,7 @@ pub struct Wave {
 }
 
 /// The key by which a notice, a dismissal and bulk actions refer to a wave.
-pub fn subject(wave: Hlc) -> KeyHash {
+pub fn subject(wave: Hlc) -> UserId {
     key_of(format!("wave {}", wave.0))
 }
 
@@ -41,7 +41,7 @@ pub fn subject(wave: Hlc) -> KeyHash {
 pub type Member = (Hlc, UserId);
 
 /// The key of the dismissal that leaves one sender out of a wave.
-pub fn exception(wave: Hlc, sender: UserId) -> KeyHash {
+pub fn exception(wave: Hlc, sender: UserId) -> UserId {
     key_of(format!("wave {} {sender}", wave.0))
 }
 
@@ -185,7 +185,7 @@ pub struct Case {
     pub text: Option<String>,
     /// The bulk actions that suspend its senders and are not undone.
     #[n(7)]
-    pub suspensions: Vec<KeyHash>,
+    pub suspensions: Vec<UserId>,
     /// The accounts that its bulk actions, or their undos, have yet to handle.
     #[n(8)]
     pub remaining: u32,

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime};
 use url::Url;
 
 use crate::entities::attachment::ORIGINAL;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_client::v2::key_of;
 use gaggle_media::{Format, Purpose};
 use gaggle_node::files::disk::{self, found};
@@ -58,7 +58,7 @@ impl Cache {
     }
 
     /// The key of a file's entry. Each purpose has its own size.
-    pub(super) fn key(purpose: Purpose, url: &Url) -> KeyHash {
+    pub(super) fn key(purpose: Purpose, url: &Url) -> UserId {
         key_of(format!("{purpose:?} {url}"))
     }
 
@@ -68,12 +68,12 @@ impl Cache {
     }
 
     /// Deletes an entry, if it exists.
-    pub(super) fn remove(&self, key: KeyHash) -> io::Result<()> {
+    pub(super) fn remove(&self, key: UserId) -> io::Result<()> {
         found(fs::remove_dir_all(self.root.join(key.to_string()))).map(drop)
     }
 
     /// The key and the source of each entry. Those of earlier releases have no source, and are omitted.
-    pub(super) fn sources(&self) -> io::Result<Vec<(KeyHash, String)>> {
+    pub(super) fn sources(&self) -> io::Result<Vec<(UserId, String)>> {
         let source = |file: fs::DirEntry| Some(file.file_name().to_str()?.strip_prefix(SOURCE)?.to_owned());
         let listed = |entry: fs::DirEntry| {
             entry.file_name().to_str()?.parse().ok().zip(fs::read_dir(entry.path()).ok()?.flatten().find_map(source))
@@ -82,7 +82,7 @@ impl Cache {
     }
 
     /// Opens a variant of an entry, or its original if it lacks that variant.
-    pub(super) fn open(&self, key: KeyHash, variant: &str) -> io::Result<Option<CachedFile>> {
+    pub(super) fn open(&self, key: UserId, variant: &str) -> io::Result<Option<CachedFile>> {
         let folder = self.root.join(key.to_string());
         let files = found(fs::read_dir(&folder))?.into_iter().flatten().flatten();
         let names: Vec<String> = files.filter_map(|file| file.file_name().into_string().ok()).collect();
@@ -95,7 +95,7 @@ impl Cache {
     }
 
     /// Moves the files of a scratch folder into a new entry, after it has made space for them.
-    pub(super) fn insert(&self, key: KeyHash, source: &str, files: &[NewFile], bytes_max: u64) -> io::Result<()> {
+    pub(super) fn insert(&self, key: UserId, source: &str, files: &[NewFile], bytes_max: u64) -> io::Result<()> {
         let draft = files.first().ok_or(ErrorKind::InvalidInput)?.path.with_file_name("entry");
         fs::create_dir(&draft)?;
         File::create(draft.join(format!("{SOURCE}{source}")))?;

@@ -29,7 +29,7 @@ use crate::server::caller::Visitor;
 use crate::server::file_cache::{CACHED_FILE_BYTES_MAX, SharedLookups};
 use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::remote::RemoteActor;
 use gaggle_client::v2::{PostId, reads};
@@ -75,7 +75,7 @@ struct Source {
 
 impl Source {
     /// The file with this key, if its owner is visible and still has it.
-    async fn find(gateway: &Gateway, owner: &str, key: KeyHash) -> ApiResult<Option<Self>> {
+    async fn find(gateway: &Gateway, owner: &str, key: UserId) -> ApiResult<Option<Self>> {
         let (owner, author) = match (PostId::from_slug(owner), owner.parse()) {
             (Some(post), _) => (Object::Post(post.clone()), post.author),
             (None, Ok(user)) => (Object::Account(user), user),
@@ -95,7 +95,7 @@ impl Source {
     }
 
     /// The key of its entry in the cache.
-    fn key(&self) -> KeyHash {
+    fn key(&self) -> UserId {
         Cache::key(self.purpose, &self.url)
     }
 
@@ -164,7 +164,7 @@ impl RemoteMedia {
         self.open(key, variant).await?.ok_or_else(|| unavailable("The cache of remote media is full. Try again later"))
     }
 
-    async fn open(&self, key: KeyHash, variant: &'static str) -> ApiResult<Option<CachedFile>> {
+    async fn open(&self, key: UserId, variant: &'static str) -> ApiResult<Option<CachedFile>> {
         let cache = Arc::clone(&self.cache);
         blocking(move || cache.open(key, variant)).await
     }

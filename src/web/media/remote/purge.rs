@@ -15,7 +15,7 @@ use crate::media::response::blocking;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
 use gaggle_base::capability;
-use gaggle_base::id::KeyHash;
+use gaggle_base::id::UserId;
 use gaggle_base::{build, limits};
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Client, PostId, TimeRange, reads};
@@ -82,7 +82,7 @@ async fn purge(operator: &Client, cache: &Arc<Cache>, next_sweep: &mut Option<In
 async fn sweep(operator: &Client, cache: &Arc<Cache>) -> ApiResult<()> {
     let sources = with(cache, Cache::sources).await?;
     for batch in sources.chunks(limits::ANSWER_PEOPLE_MAX) {
-        let (keys, files): (Vec<KeyHash>, Vec<_>) =
+        let (keys, files): (Vec<UserId>, Vec<_>) =
             batch.iter().filter_map(|(key, name)| Some((*key, parse(name)?))).unzip();
         let served = operator.read(reads::standing::served_media(files)).await?;
         let gone =
@@ -93,14 +93,14 @@ async fn sweep(operator: &Client, cache: &Arc<Cache>) -> ApiResult<()> {
 }
 
 /// The name under which an entry notes the owner and the key in its URL.
-pub(super) fn source_name(owner: &Object, key: KeyHash) -> String {
+pub(super) fn source_name(owner: &Object, key: UserId) -> String {
     match owner {
         Object::Account(user) => format!("{key}.{user}"),
         Object::Post(post) => format!("{key}.{}", post.slug()),
     }
 }
 
-fn parse(source_name: &str) -> Option<(Object, KeyHash)> {
+fn parse(source_name: &str) -> Option<(Object, UserId)> {
     let (key, owner) = source_name.split_once('.')?;
     PostId::from_slug(owner).map(Object::Post).or_else(|| owner.parse().ok().map(Object::Account)).zip(key.parse().ok())
 }

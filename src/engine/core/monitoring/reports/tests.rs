@@ -36,7 +36,7 @@ fn a_host_reports_the_version_that_all_its_processes_support() {
     let mut at_ms = 0;
     let mut own = |reports: &mut Reports| {
         at_ms += 1;
-        reports.report_own(at(at_ms).mono, (Hlc(at_ms), Hlc::ZERO), HostHealth::default(), &members);
+        reports.report_own(at(at_ms).mono, Hlc(at_ms), Hlc::ZERO, HostHealth::default(), &members);
         reports.last(at(at_ms).mono, host("a")).unwrap().wire
     };
     assert_eq!(own(&mut reports), VERSION_OLDEST, "W2 has said nothing yet, whether it is up or not");

@@ -40,7 +40,8 @@ impl ForkChecks {
     pub(crate) fn on_message(
         &mut self,
         now: Instant,
-        (relay, host): (ProcessId, HostId),
+        relay: ProcessId,
+        host: HostId,
         message: &SenderMessage,
         held: &VersionVector,
         out: &mut Outputs,

@@ -73,10 +73,10 @@ fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
         let mut out = Outputs::new();
         now.on_read(
             read,
-            Ok(step_from_v1((
+            Ok(step_from_v1(
                 vec![FeedStep { feed: FEED, items: Ok(vec![FeedItem::Post(post.clone())]) }],
                 shown.clone(),
-            ))),
+            )),
             &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
             &mut out,
         );
@@ -95,7 +95,7 @@ fn the_token_omits_entries_that_only_the_cursor_names() {
     let (steps, mut out) = (vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }], Outputs::new());
     feeds.on_read(
         read,
-        Ok(step_from_v1((steps, cursor))),
+        Ok(step_from_v1(steps, cursor)),
         &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
         &mut out,
     );

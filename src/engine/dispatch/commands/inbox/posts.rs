@@ -13,7 +13,7 @@ use crate::social::tables::{names, posts, remote};
 use crate::social::{dates, polls};
 use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::activity_id::Purpose;
@@ -28,7 +28,7 @@ use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
 /// The id of the post whose URI has this key. A delete is permanent, so a post that version 11 has expired gets a new one.
-fn post_id(sender: Sender<'_>, key: KeyHash) -> PostId {
+fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
     let id = |key: &UserId| PostId { author: sender.user, request: Purpose::Activity.id(*key) };
     let has_expired = |post: &PostId| {
         let is_expiry = |known: &KnownRevision<Change>| known.request.as_str() == expiry::OLD_EXPIRY;
@@ -178,12 +178,12 @@ fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
     Some(Box::new(build!(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() })))
 }
 
-pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: KeyHash) {
+pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
     plan.push_as(derived_id("delete", key), Operation::delete(post_id(sender, key)), Condition::Always);
 }
 
 /// Hides a post that its server does not find. For a restricted post, that is the normal response.
-pub(super) fn hide(sender: Sender<'_>, plan: &mut Plan, key: KeyHash) {
+pub(super) fn hide(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
     let id = post_id(sender, key);
     if posts::audience(sender.view.rows, &id).is_none() {
         update(sender, plan, Collection::Remove, RecordKey::Post(id), Value::On);

@@ -54,7 +54,7 @@ fn delivered(host: &Host, from: &VersionVector, entries_max: usize) -> Vec<Vec<S
     let (feeds, shown) = (feeds(), host.store_state().vector);
     let (mut from, mut delivered) = (from.clone(), vec![Vec::new(); feeds.len()]);
     while !from.covers(&shown) {
-        let (steps, reached) = advance_by((entries_max, usize::MAX), &host.rows, &from, &shown, &feeds);
+        let (steps, reached) = advance_by(entries_max, usize::MAX, &host.rows, &from, &shown, &feeds);
         for step in steps {
             let index = usize::try_from(step.feed.0).unwrap();
             delivered[index].extend(step.items.unwrap().iter().map(summary));
@@ -357,6 +357,6 @@ fn a_step_without_events_stops_at_its_lookup_limit() {
     let from = host.store_state().vector;
     (0..20).for_each(|_| drop(host.post(2, "#news")));
     let shown = host.store_state().vector;
-    let (steps, reached) = advance_by((limits::FEED_ENTRIES_MAX, 100), &host.rows, &from, &shown, &[home(1, 1)]);
+    let (steps, reached) = advance_by(limits::FEED_ENTRIES_MAX, 100, &host.rows, &from, &shown, &[home(1, 1)]);
     assert!(steps.is_empty() && reached != from && reached != shown, "{steps:?} up to {reached:?}");
 }

@@ -133,7 +133,8 @@ pub(crate) fn rebuilt(rows: &dyn Rows) -> Tables {
 pub(crate) fn of_newest_posts<'a>(
     rows: &dyn Rows,
     built: &'a mut Tables,
-    (since, max): (Hlc, usize),
+    since: Hlc,
+    max: usize,
     marks: impl Fn(&PostId) -> [u32; 2],
 ) -> Derived<'a> {
     let is_unrestricted = |row: Vec<u8>| PostRow::decode(&row).is_some_and(|row| row.extension.audience.is_none());

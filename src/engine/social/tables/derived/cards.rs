@@ -13,7 +13,7 @@ use crate::social::tables::cards::{self, Card, CardName};
 use crate::social::tables::scan::{Direction, Ids, keys_in};
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::record::{RecordKey, key_of};
@@ -69,7 +69,7 @@ fn update_collection(rows: &mut dyn RowsMut, user: UserId, collection: Collectio
 }
 
 /// Up to two accounts that claim the handle with this hash. A third changes no other card.
-fn handle_claimants(rows: &dyn Rows, handle: KeyHash) -> Vec<UserId> {
+fn handle_claimants(rows: &dyn Rows, handle: UserId) -> Vec<UserId> {
     Ids::owners_of(rows, Collection::RemoteHandle, &RecordKey::Id(handle)).descending(None).take(2).collect()
 }
 

@@ -1,7 +1,7 @@
 //! The layout of the derived keys. A change here or in the rules needs a new `state::FORMAT`, but no cluster version.
 
 use crate::replica::keys;
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
@@ -95,11 +95,11 @@ pub(crate) enum Index<'a> {
     /// The accounts with an e-mail address: the account.
     Mailbox(&'a str),
     /// The counts of a day for the hashtag or link with this hash: a [`Count`].
-    Usage(TrendKind, u16, KeyHash),
+    Usage(TrendKind, u16, UserId),
     /// The numbers of those posts: their author.
-    Uses(TrendKind, u16, KeyHash),
+    Uses(TrendKind, u16, UserId),
     /// Those posts: the author and the timestamp.
-    UsedIn(TrendKind, u16, KeyHash),
+    UsedIn(TrendKind, u16, UserId),
     /// What may trend: the day, the number of authors or the level of a post, and the hash or the post's key.
     Ranking(TrendKind),
     /// The sources whose keys depend on other rows at present: the source. The value lists the keys.
@@ -113,7 +113,7 @@ pub(crate) enum Index<'a> {
     /// Those whose handle has this start: its rest and the account.
     Handle(&'a str),
     /// Those with the inbox and domain that have this hash: the account.
-    AtInbox(KeyHash),
+    AtInbox(UserId),
     /// The first account of each inbox.
     FirstAtInbox,
     /// The users with a note or a decision about an account: the user and the collection.
@@ -129,7 +129,7 @@ impl Index<'_> {
         let account =
             |user: UserId, tag: u8, part: &[u8]| keys::join([PREFIX, &[ACCOUNT], &user.0, &[tag], part, rest]);
         let post = |post: &PostId, tag: u8, part: &[u8]| keys::join([PREFIX, &[POST], &post.key(), &[tag], part, rest]);
-        let name = |kind: TrendKind, day: u16, hash: KeyHash, tag: u8| {
+        let name = |kind: TrendKind, day: u16, hash: UserId, tag: u8| {
             keys::join([PREFIX, &[NAME, kind as u8], &day.to_be_bytes(), &hash.0, &[tag], rest])
         };
         match self {

@@ -16,7 +16,7 @@ use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, Ids, keys_in};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records, remote};
-use gaggle_base::id::{KeyHash, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::DomainRule;
@@ -65,7 +65,7 @@ struct Account {
     user: UserId,
     keys: Vec<Vec<u8>>,
     /// Its inbox, for [`Index::AtInbox`].
-    inbox: Option<KeyHash>,
+    inbox: Option<UserId>,
     newest: Option<Hlc>,
 }
 

@@ -42,7 +42,8 @@ impl OldBlocks {
     pub(super) fn range<'t>(
         self,
         txn: &'t RoTxn<'t>,
-        (from, to): (&'t [u8], &'t [u8]),
+        from: &'t [u8],
+        to: &'t [u8],
         order: Ordering,
     ) -> heed::Result<impl Iterator<Item = heed::Result<Row<'t>>>> {
         let start = if order.is_lt() { from } else { to };

@@ -81,7 +81,7 @@ impl Packed {
             }
             span = next;
             if let Some(Slot { bound, group }) = slots.first() {
-                ahead.at_block(group, || self.following(txn, bound, (from, to), order))?;
+                ahead.at_block(group, || self.following(txn, bound, from, to, order))?;
             }
         }
         Ok(Walk::Stop)
@@ -92,7 +92,8 @@ impl Packed {
         self,
         txn: &'t RoTxn<'_>,
         bound: &[u8],
-        (from, to): (&[u8], &[u8]),
+        from: &[u8],
+        to: &[u8],
         order: Ordering,
     ) -> heed::Result<Box<dyn Iterator<Item = heed::Result<Stored<'t>>> + 't>> {
         let (own, start) = (self.key(bound), self.key(from));

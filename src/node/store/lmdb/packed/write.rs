@@ -45,7 +45,7 @@ impl Packed {
                     continue;
                 }
             };
-            for (key, bytes) in self.repack(txn, (old, next), &parts)? {
+            for (key, bytes) in self.repack(txn, old, next, &parts)? {
                 // Otherwise LMDB would keep a whole page for a block that has become small.
                 self.db.delete(txn, &key)?;
                 bytes.map_or(Ok(()), |bytes| self.db.put(txn, &key, &bytes))?;
@@ -105,7 +105,8 @@ impl Packed {
     fn repack(
         self,
         txn: &RoTxn<'_>,
-        (old, next): (Option<Stored<'_>>, Option<Stored<'_>>),
+        old: Option<Stored<'_>>,
+        next: Option<Stored<'_>>,
         parts: &[Part<'_>],
     ) -> heed::Result<Vec<BlockChange>> {
         let mut slots = Vec::from_iter(parts.iter().map(|(bound, group)| Slot { bound, group }));
