@@ -97,7 +97,8 @@ impl Container {
     }
 
     fn open_zip(file: File) -> Result<Self, Error> {
-        let (allowance, mut index) = (Allowance::default(), Index::default());
+        let allowance = Allowance::default();
+        let mut index = Index::default();
         allowance.set(ZIP_DIRECTORY_BYTES_MAX);
         let mut zip = ZipArchive::new(allowance.meter(BufReader::new(file))).map_err(Error::damaged)?;
         allowance.set(u64::MAX);
@@ -110,13 +111,15 @@ impl Container {
 
     fn unpack(mut file: File, scratch: &Path) -> Result<Self, Error> {
         file.rewind().map_err(Error::damaged)?;
-        let (allowance, mut index) = (Allowance::default(), Index::default());
+        let allowance = Allowance::default();
+        let mut index = Index::default();
         let mut unpacked = tempfile::tempfile_in(scratch).map_err(Error::scratch)?;
         let mut tar = tar::Archive::new(allowance.meter(MultiGzDecoder::new(file)));
         allowance.set(TAR_HEADER_BYTES_MAX);
         for entry in tar.entries().map_err(Error::damaged)? {
             let mut entry = entry.map_err(Error::damaged)?;
-            let (offset, bytes) = (index.bytes, entry.size());
+            let offset = index.bytes;
+            let bytes = entry.size();
             index.add(&String::from_utf8_lossy(&entry.path_bytes()), offset, bytes)?;
             allowance.set(bytes + TAR_HEADER_BYTES_MAX);
             copy(&mut entry, &mut unpacked, bytes)?;

@@ -8,7 +8,8 @@ use gaggle_federation::html::fragment_tokens;
 /// The text of a post's HTML. A mention gets the domain of its link, and any other link whose label hides it is spelled out.
 pub(super) fn to_text(html: &str) -> String {
     // The open link's target, and where its label starts.
-    let (mut text, mut link) = (String::new(), None::<(String, usize)>);
+    let mut text = String::new();
+    let mut link = None::<(String, usize)>;
     for token in fragment_tokens(html) {
         if let Token::String(string) = &token {
             text += &String::from_utf8_lossy(&string.value);

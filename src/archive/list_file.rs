@@ -70,7 +70,8 @@ fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, 
     let is_follows = has("showboosts") || has("notifyonnewposts");
     let stated = is_follows.then_some(ListKind::Follows).or(has("hidenotifications").then_some(ListKind::Mutes));
     if let Some((chosen, stated)) = kind.zip(stated).filter(|(chosen, stated)| chosen != stated) {
-        let (chosen, stated) = (chosen.name(), stated.name());
+        let chosen = chosen.name();
+        let stated = stated.name();
         return Err(Error::Invalid(format!(
             "the header of the file says that it lists {stated}, not {chosen}: nothing was imported"
         )));

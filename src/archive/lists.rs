@@ -34,7 +34,8 @@ pub(super) async fn import(
     ListFile { kind, rows }: ListFile,
     report: &mut Report,
 ) -> Result<(), Error> {
-    (report.kind, report.total) = (kind.name(), rows.len() as u64);
+    report.kind = kind.name();
+    report.total = rows.len() as u64;
     let writer = Writer { client, me: client.profile(None).await?.user, lists: Mutex::default() };
     if kind == ListKind::Lists {
         for (id, list) in client.lists().await? {
@@ -47,7 +48,9 @@ pub(super) async fn import(
     let mut rows = rows.into_iter().peekable();
     while rows.peek().is_some() {
         destination.progress(report);
-        let (mut targets, mut examples, mut writes) = (BTreeSet::new(), Vec::new(), Vec::new());
+        let mut targets = BTreeSet::new();
+        let mut examples = Vec::new();
+        let mut writes = Vec::new();
         // A second row about an account waits for the first.
         while writes.len() < at_once
             && let Some((example, row)) =

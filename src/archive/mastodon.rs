@@ -24,7 +24,8 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         _ => return Err(skipped("not a post")),
     }
     let micros = parse_micros(note["published"].as_str().unwrap_or(text(&activity["published"])), &[]);
-    let (mut words, mut changes) = (html::to_text(text(&note["content"])), Vec::new());
+    let mut words = html::to_text(text(&note["content"]));
+    let mut changes = Vec::new();
     let options: String = list(&note["oneOf"]).iter().chain(list(&note["anyOf"])).map(poll_option).collect();
     if !options.is_empty() {
         words = format!("{words}\n{options}");

@@ -39,7 +39,8 @@ pub(super) async fn import(
     (file, format, options): (File, Format, Options),
     report: &mut Report,
 ) -> Result<(), Error> {
-    let (me, scratch) = (client.profile(None).await?, options.scratch.clone());
+    let me = client.profile(None).await?;
+    let scratch = options.scratch.clone();
     let (archive, (spool, read)) = blocking(move || {
         let mut archive = Container::open(file, format, &options.scratch)?;
         let file = tempfile::tempfile_in(&options.scratch).map_err(Error::scratch)?;
@@ -53,12 +54,15 @@ pub(super) async fn import(
     let limit = client.post_limit().await?;
     let mut writer = Writer { client, destination, limit, author: me.user, archive, scratch, report };
     writer.set_pictures(&me, &spool.profile).await?;
-    let (is_open, mut last) = (!me.locked && !spool.profile.is_locked, 0);
+    let is_open = !me.locked && !spool.profile.is_locked;
+    let mut last = 0;
     for place in &spool.places {
         writer.destination.progress(writer.report);
         let post = spool.read(*place)?;
         // Posts of one second keep their order, whichever hosts take them.
-        let (uri, visibility, start) = (post.uri.clone(), post.visibility, post.micros.max(last + 1));
+        let uri = post.uri.clone();
+        let visibility = post.visibility;
+        let start = post.micros.max(last + 1);
         let stored = writer.stored_parts(&post).await?;
         let thread = blocking(move || Ok(split::into_thread(post, limit, &stored))).await?;
         last = start + thread.len() as u64 - 1;
@@ -189,7 +193,8 @@ impl<D: Destination> Writer<'_, D> {
 
     /// Copies the first of these files that the archive has.
     async fn extract(&self, paths: Vec<String>) -> Result<Option<NamedTempFile>, Error> {
-        let (archive, scratch) = (Arc::clone(&self.archive), self.scratch.clone());
+        let archive = Arc::clone(&self.archive);
+        let scratch = self.scratch.clone();
         blocking(move || {
             let mut archive = archive.lock().unwrap_or_else(PoisonError::into_inner);
             let path = paths.iter().find(|path| archive.has(path));
@@ -208,7 +213,8 @@ impl<D: Destination> Writer<'_, D> {
         if let Err(error) = self.limit.compose(&old.text, &old.warning, old.media.len()) {
             return Ok(skipped(error));
         }
-        let (mut changes, mut uploads) = (old.changes.clone(), Vec::new());
+        let mut changes = old.changes.clone();
+        let mut uploads = Vec::new();
         for media in old.media.iter().take(limits::POST_ATTACHMENTS_MAX) {
             let uploaded = match self.extract(media.paths.clone()).await? {
                 Some(file) => self.upload(media, file.path()).await,
@@ -258,7 +264,8 @@ impl<D: Destination> Writer<'_, D> {
         let presentation = Presentation { warning, sensitive: old.sensitive, unlisted: false, language };
         post.presentation = (presentation != Presentation::default()).then(|| presentation.into());
         post.attachments = (!attachments.is_empty()).then(|| attachments.to_vec());
-        (post.visibility, post.created) = (Some(old.visibility), Some(Hlc::at(time)));
+        post.visibility = Some(old.visibility);
+        post.created = Some(Hlc::at(time));
         match self.client.write(Operation::Post(post)).id(id.request).await {
             // An earlier import's post, which has been deleted since, is acknowledged with its own timestamp.
             Ok(written) if written.accepted.hlc.wall().0 <= time.0 + 1 => Ok(Outcome::Existing),

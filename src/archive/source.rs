@@ -81,7 +81,8 @@ impl Source {
 
     /// The user's likes and bookmarks of these posts, by the hashes of their URLs. They keep a post from automatic deletion.
     pub(super) fn own_marks(archive: &mut Container, posts: &BTreeSet<UserId>) -> BTreeSet<(UserId, Collection)> {
-        let (mut found, names) = (BTreeSet::new(), Vec::from_iter(archive.names().map(str::to_owned)));
+        let mut found = BTreeSet::new();
+        let names = Vec::from_iter(archive.names().map(str::to_owned));
         for name in names {
             let collection = match omitted(&name) {
                 Some("likes") => Collection::Like,

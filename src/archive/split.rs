@@ -18,7 +18,8 @@ pub(super) fn into_thread(mut post: OldPost, limit: TextLimit, stored: &[String]
         return vec![OldPost { text: whole, ..post }];
     };
     post.changes.push("a long post became a thread".to_owned());
-    let (uri, mut thread) = (post.uri.clone(), Vec::new());
+    let uri = post.uri.clone();
+    let mut thread = Vec::new();
     for part in parts {
         thread.push(OldPost { text: part.to_owned(), ..post.clone() });
         let next = part_uri(&uri, thread.len());
@@ -34,7 +35,8 @@ pub(super) fn part_uri(uri: &str, index: usize) -> String {
 
 fn parts<'a>(text: &'a str, warning: &str, limit: TextLimit, stored: &[String]) -> Option<Vec<&'a str>> {
     let fits = |part: &str| limit.check(part, if warning.trim().is_empty() { "" } else { warning }).is_ok();
-    let (mut parts, mut rest) = (Vec::new(), text.trim());
+    let mut parts = Vec::new();
+    let mut rest = text.trim();
     for part in stored {
         let Some(after) = rest.strip_prefix(part.trim()) else { break };
         parts.push(&rest[..rest.len() - after.len()]);

@@ -41,7 +41,9 @@ impl Spool {
         widest: Option<Visibility>,
     ) -> Result<(Self, Report), Error> {
         let (mut source, names) = Source::of(archive, widest)?;
-        let (mut places, mut offset, mut report) = (Vec::new(), 0, Report { kind: "posts", ..Report::default() });
+        let mut places = Vec::new();
+        let mut offset = 0;
+        let mut report = Report { kind: "posts", ..Report::default() };
         let mut uris = BTreeSet::new();
         for name in names {
             items::each(&name, archive.read(&name)?.0, &mut |item| {

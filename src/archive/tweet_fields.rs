@@ -22,7 +22,8 @@ pub(super) fn with_full_links(words: &str, links: &[Value], media: &[Value]) -> 
         field("url", "shortUrl").zip(field("expanded_url", "expandedUrl"))
     });
     let links: Vec<(&str, &str)> = links.chain(media.iter().map(|entity| (text(&entity["url"]), ""))).collect();
-    let (mut full, mut rest) = (String::new(), words);
+    let mut full = String::new();
+    let mut rest = words;
     // A text over the limit is skipped anyway, and must not grow without end.
     while let Some(start) = rest.find("://t.co/").filter(|_| full.len() <= limits::ARCHIVE_TEXT_BYTES_MAX) {
         let start = rest[..start].rfind("http").unwrap_or(start);

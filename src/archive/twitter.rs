@@ -81,7 +81,8 @@ impl Tweets {
     /// Notes the edited tweets of a file. Only their latest versions are imported, and a reply may name any.
     pub(super) fn add_versions(&mut self, name: &str, input: impl Read) -> Result<(), Error> {
         items::each(name, input, &mut |item| {
-            let (tweet, number) = (tweet_of(&item), |id: &Value| text(id).parse::<u64>().ok());
+            let tweet = tweet_of(&item);
+            let number = |id: &Value| text(id).parse::<u64>().ok();
             let [earlier @ .., latest] = &Vec::from_iter(versions(tweet).iter().filter_map(number))[..] else {
                 return Ok(());
             };
@@ -114,7 +115,8 @@ impl Tweets {
     /// The post of an item.
     pub(super) fn post(&mut self, item: &Value) -> Result<OldPost, Skipped> {
         let tweet = tweet_of(item);
-        let (id, parent) = (text(&tweet["id_str"]), &tweet["in_reply_to_status_id_str"]);
+        let id = text(&tweet["id_str"]);
+        let parent = &tweet["in_reply_to_status_id_str"];
         let skipped = |reason| Skipped { reason, uri: uri_of(id) };
         let written = tweet["full_text"].as_str().unwrap_or(text(&tweet["text"]));
         if id.is_empty() {
@@ -125,7 +127,8 @@ impl Tweets {
         }
         let micros = micros(&tweet["created_at"]).ok_or_else(|| skipped("it has no valid date"))?;
         let written = unescaped(written);
-        let (whole, mut changes) = (self.long.complete(micros, &written), Vec::new());
+        let whole = self.long.complete(micros, &written);
+        let mut changes = Vec::new();
         if versions(tweet).last().is_some_and(|last| *last != tweet["id_str"]) {
             return Err(skipped("an earlier version of an edited tweet"));
         }
@@ -160,7 +163,8 @@ impl Tweets {
 
 /// The profile in `account.js` and `profile.js`, or in `user_details.js` of the monthly layout.
 pub(super) fn profile(files: &[&str], [account, profile, details]: &[Value; 3]) -> OldProfile {
-    let (account, profile) = (&account["account"], &profile["profile"]);
+    let account = &account["account"];
+    let profile = &profile["profile"];
     let about = profile.get("description").unwrap_or(details);
     let fields = [("Location", "location"), ("Website", "website")];
     let fields = fields.map(|(label, key)| (label.to_owned(), with_domain(text(&about[key]), DOMAIN)));
@@ -200,9 +204,10 @@ mod tests {
         let tweet = |id: &str, minute: u8| json!({"id_str": id, "full_text": "honk", "created_at": format!("Mon Jan 02 10:0{minute}:00 +0000 2023")});
         let [mut first, mut reply, mut latest] = [tweet("1", 1), tweet("2", 2), tweet("3", 3)];
         first["edit_info"] = json!({"initial": {"editTweetIds": ["1", "3"]}});
-        (latest["edit_info"], reply["in_reply_to_status_id_str"]) = (first["edit_info"].clone(), "1".into());
-        let (mut tweets, file) =
-            (Tweets::default(), format!("window.YTD.tweets.part0 = {}", json!([latest, reply, first])));
+        latest["edit_info"] = first["edit_info"].clone();
+        reply["in_reply_to_status_id_str"] = "1".into();
+        let mut tweets = Tweets::default();
+        let file = format!("window.YTD.tweets.part0 = {}", json!([latest, reply, first]));
         tweets.add_versions("tweets.js", file.as_bytes()).unwrap();
         let [reply, latest] = [reply, latest].map(|item| tweets.post(&item).ok().unwrap());
         assert_eq!(reply.parent, Some(latest.uri));
