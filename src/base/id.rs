@@ -70,7 +70,8 @@ mod tests {
     #[test]
     fn entries_of_two_hosts_never_have_the_same_clock() {
         let origin = |incarnation| Origin { host: "h".parse().unwrap(), incarnation };
-        let (mut one, mut two) = (Hlc::ZERO, Hlc::ZERO);
+        let mut one = Hlc::ZERO;
+        let mut two = Hlc::ZERO;
         let mut seen = std::collections::BTreeSet::new();
         for round in 0..100 {
             for (clock, origin) in [(&mut one, origin(0x70)), (&mut two, origin(0x3f))] {

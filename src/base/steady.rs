@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_jump_counts_once_it_has_lasted_for_a_day_or_for_the_age_in_question() {
-        let (mut clock, hour) = (SteadyClock::new(now(0, YEAR), minute(100)), Duration::from_hours(1));
+        let mut clock = SteadyClock::new(now(0, YEAR), minute(100));
+        let hour = Duration::from_hours(1);
         let mut after = |minutes| clock.read(now(minutes, YEAR + minutes));
         assert_eq!([after(50).cutoff(hour), after(60).cutoff(hour)], [minute(95), minute(YEAR)]);
         assert_eq!([after(1_430).measured, after(1_440).measured], [minute(1_673), minute(YEAR + 1_440)]);

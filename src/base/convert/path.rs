@@ -43,7 +43,8 @@ mod tests {
 
     #[test]
     fn a_path_is_expanded_unless_it_exists_as_written() {
-        let (base, home) = (tempfile::tempdir().unwrap(), std::env::home_dir().unwrap());
+        let base = tempfile::tempdir().unwrap();
+        let home = std::env::home_dir().unwrap();
         let meant = |typed: &str| as_meant(Path::new(typed), base.path());
         for typed in ["~/a/b", " ~/a/b/\r", "$HOME/a/b", "${HOME}//a/b"] {
             assert_eq!(meant(typed), home.join("a/b"), "{typed:?}");

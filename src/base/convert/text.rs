@@ -69,7 +69,8 @@ impl<R: Read> Lines<R> {
     /// The next line without its end, or `None` at the end of the input.
     pub fn next_line(&mut self) -> io::Result<Option<Result<String, InvalidLine>>> {
         let encoding = self.encoding()?;
-        let (width, mut line) = (encoding.unit_bytes(), Vec::new());
+        let width = encoding.unit_bytes();
+        let mut line = Vec::new();
         loop {
             let rest = &self.buffer[self.consumed..];
             if rest.len() < width {
@@ -156,7 +157,9 @@ fn read_bytes(input: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
 /// The error has the kind `FileTooLarge` or `InvalidData` if the content is at fault.
 pub fn read(input: impl Read, bytes_max: usize) -> io::Result<String> {
     let bytes = read_bytes(input, bytes_max)?;
-    let (mut lines, mut text, mut number) = (Lines::new(&bytes[..], bytes_max), String::new(), 0);
+    let mut lines = Lines::new(&bytes[..], bytes_max);
+    let mut text = String::new();
+    let mut number = 0;
     while let Some(line) = lines.next_line()? {
         number += 1;
         let invalid = |_| format!("line {number} is not valid UTF-8, UTF-16 or Windows-1252: save it as UTF-8");
@@ -174,7 +177,8 @@ pub fn read_file(path: &Path, bytes_max: usize) -> io::Result<String> {
 /// Reads a PEM file for a PEM parser: without indentation, and without the lines that cannot be decoded, which are comments.
 pub fn read_pem(path: &Path) -> io::Result<Vec<u8>> {
     let bytes = read_bytes(File::open(path)?, CONFIGURATION_BYTES_MAX)?;
-    let (mut lines, mut pem) = (Lines::new(&bytes[..], CONFIGURATION_BYTES_MAX), Vec::new());
+    let mut lines = Lines::new(&bytes[..], CONFIGURATION_BYTES_MAX);
+    let mut pem = Vec::new();
     while let Some(line) = lines.next_line()? {
         pem.extend(line.unwrap_or_default().trim().bytes().chain([b'\n']));
     }

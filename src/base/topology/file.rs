@@ -15,7 +15,8 @@ pub fn read_text(file: &Path) -> io::Result<String> {
 
 /// Replaces the paths that were parsed from `file` by [what they mean](path::as_meant) on this machine.
 pub fn expand_paths(parsed: (Topology, Settings), file: &Path) -> (Topology, Settings) {
-    let ((mut topology, mut settings), base) = (parsed, file.parent().unwrap_or(Path::new("")));
+    let (mut topology, mut settings) = parsed;
+    let base = file.parent().unwrap_or(Path::new(""));
     let tls = topology.web.tls.iter_mut().flat_map(|(cert, key)| [cert, key]);
     let ca = settings.acme.iter_mut().filter_map(|acme| acme.ca.as_mut());
     let credentials = settings.bucket.iter_mut().filter_map(|bucket| bucket.credentials.as_mut());

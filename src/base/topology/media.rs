@@ -48,7 +48,8 @@ pub(super) struct RawMedia {
 impl RawMedia {
     /// The bucket, if the table names one.
     pub(super) fn bucket(&self, source: &Source<'_>) -> Result<Option<BucketConfig>, TopologyError> {
-        let (cache, credentials) = (self.cache.as_ref(), self.s3_credentials.as_ref());
+        let cache = self.cache.as_ref();
+        let credentials = self.s3_credentials.as_ref();
         match (&self.s3, cache.map(Spanned::span).or(credentials.map(Spanned::span))) {
             (Some(s3), _) => {
                 let bucket = BucketConfig::check(source, s3, cache, credentials.map(|path| path.get_ref().clone()))?;

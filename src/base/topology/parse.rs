@@ -160,7 +160,8 @@ struct RawProcess {
 
 /// Reads `90d`, `90 days`, `36h` or `36 hours`.
 fn age(text: &str) -> Option<Duration> {
-    let ((number, unit), hour) = (text.split_at(text.find(|char: char| !char.is_ascii_digit())?), 3_600);
+    let (number, unit) = text.split_at(text.find(|char: char| !char.is_ascii_digit())?);
+    let hour = 3_600;
     let unit = match unit.trim_start() {
         "d" | "day" | "days" => 24 * hour,
         "h" | "hour" | "hours" => hour,
@@ -364,7 +365,8 @@ impl Checker<'_> {
     }
 
     fn http(&mut self, raw: &Spanned<String>, host: HostId, machine: &Machine) -> Result<SocketAddr, TopologyError> {
-        let (span, addr) = (raw.span(), self.local_addr("http", "127.0.0.1:6080", raw)?);
+        let span = raw.span();
+        let addr = self.local_addr("http", "127.0.0.1:6080", raw)?;
         if !addr.ip().is_loopback() && !self.is_http_safe {
             let reason = format!(
                 "{addr} can be reached from other machines: set [web] cert and key, add [acme], or set behind_proxy = true \
@@ -454,7 +456,8 @@ impl Checker<'_> {
 
     /// The address at which others reach a process, and the machine that it identifies.
     fn advertised(&mut self, id: ProcessId, raw: &Spanned<String>) -> Result<(SocketAddr, Machine), TopologyError> {
-        let (span, text) = (raw.span(), raw.get_ref());
+        let span = raw.span();
+        let text = raw.get_ref();
         if let Ok(addr) = text.parse::<SocketAddr>() {
             let ip = addr.ip().to_canonical();
             return Ok((self.literal(addr, span)?, if ip.is_loopback() { Machine::Loopback } else { Machine::Ip(ip) }));

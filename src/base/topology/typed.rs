@@ -80,7 +80,8 @@ fn one_line(message: &str) -> String {
 
 fn fold_table(table: &mut DeTable<'_>, source: &Source<'_>) -> Result<(), TopologyError> {
     for (key, mut value) in std::mem::take(table) {
-        let (span, name) = (key.span(), key.get_ref().trim().to_ascii_lowercase().replace('-', "_"));
+        let span = key.span();
+        let name = key.get_ref().trim().to_ascii_lowercase().replace('-', "_");
         fold_value(&name, value.get_mut(), source)?;
         if table.insert(Spanned::new(span.clone(), name.clone().into()), value).is_some() {
             return Err(source.error(span, format!("`{name}` appears in two spellings: use one throughout")));

@@ -115,7 +115,8 @@ impl Layers {
         // A pending edit would hide the new value from the validation.
         let mut after = self.clone();
         after.copy = self.adopt(now);
-        let (stamp, mut settings) = (after.copy.next_stamp(now), Vec::<Setting>::new());
+        let stamp = after.copy.next_stamp(now);
+        let mut settings = Vec::<Setting>::new();
         for Change { key, value, admin } in changes {
             if settings.iter().any(|setting| setting.key == key.name) {
                 return Err(SettingError::Repeated(key.name));

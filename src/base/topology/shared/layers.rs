@@ -139,7 +139,8 @@ impl Layers {
     /// its values may be long outdated. Neither is deleting a line that the cluster overrides.
     fn is_edited(&self, key: &Key) -> bool {
         let Some(adopted) = self.copy.adopted.as_ref().filter(|_| self.misnamed_host().is_none()) else { return false };
-        let (before, now) = (adopted.get(key.name).map(String::as_str), self.in_file(key));
+        let before = adopted.get(key.name).map(String::as_str);
+        let now = self.in_file(key);
         let is_that_line = |setting: &Setting| setting.file_of.is_some() && setting.value.as_deref() == before;
         self.is_adoptable(key)
             && !self.typed.is_unreadable(key)
@@ -301,16 +302,21 @@ impl Layers {
         let credentials = Key::named("backup.s3_credentials").and_then(|key| self.value(key));
         settings.backup_credentials_hash = credentials.map(|text| blake3::hash(text.as_bytes()).into());
         if settings.is_drill {
-            (settings.email, settings.alerts.webhook, settings.alerts.ping, settings.backup) = (None, None, None, None);
+            settings.email = None;
+            settings.alerts.webhook = None;
+            settings.alerts.ping = None;
+            settings.backup = None;
         }
         Ok(Resolved { topology, settings, rejected })
     }
 
     /// The copy after it has taken the edits of a managed file, and the values for which it had no setting.
     pub fn adopt(&self, now: Wall) -> LocalCopy {
-        let (mut copy, stamp) = (self.copy.clone(), self.copy.next_stamp(now));
+        let mut copy = self.copy.clone();
+        let stamp = self.copy.next_stamp(now);
         for key in KEYS.iter().filter(|key| self.is_adoptable(key) && !self.typed.is_unreadable(key)) {
-            let (name, value) = (key.name.to_owned(), self.in_file(key).map(str::to_owned));
+            let name = key.name.to_owned();
+            let value = self.in_file(key).map(str::to_owned);
             if value.as_ref().is_some_and(|value| value.len() > SETTING_BYTES_MAX) {
                 continue;
             }

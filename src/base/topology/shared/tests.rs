@@ -154,7 +154,8 @@ fn invalid_changes_are_rejected_without_quoting_secrets() {
 fn concurrent_changes_converge_and_a_conflict_costs_only_its_table() {
     let start = set(&fresh(""), "people.registration", "closed").unwrap();
     let side = |name, value| set(&set(&start, name, value).unwrap(), "web.contact", name).unwrap();
-    let (mut left, mut right) = (side("log.kept", "500000"), side("log.max", "200000"));
+    let mut left = side("log.kept", "500000");
+    let mut right = side("log.max", "200000");
     let sent = left.copy.clone();
     left.copy.merge(right.copy.settings.clone().into_values());
     right.copy.merge(sent.settings.into_values());
@@ -206,7 +207,8 @@ fn a_file_stays_valid_when_the_cluster_withdraws_a_value_that_it_needs() {
         let removed = after_change_elsewhere(&file, |there| unset(there, name));
         let replaced = after_change_elsewhere(&removed, |there| set(there, name, other).unwrap());
         for after in [&removed, &replaced] {
-            let (before, now) = (file.resolve("").unwrap(), after.resolve("").unwrap());
+            let before = file.resolve("").unwrap();
+            let now = after.resolve("").unwrap();
             assert_eq!((now.topology, now.settings), (before.topology, before.settings), "{text}");
             assert_eq!(now.rejected.into_keys().collect::<Vec<_>>(), [key(name).table()]);
             assert!(after.overrides() == file.overrides() && !after.has_unused_fallback());

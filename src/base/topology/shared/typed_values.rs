@@ -39,7 +39,8 @@ impl TypedValues {
         };
         let base = path.parent().unwrap_or(Path::new(""));
         let full = |typed: &str| base.join(path::as_meant(Path::new(typed), base));
-        let (mut values, mut files) = (BTreeMap::new(), Vec::new());
+        let mut values = BTreeMap::new();
+        let mut files = Vec::new();
         for (key, value) in KEYS.iter().filter_map(|key| Some((key, get(key.path())?))) {
             if key.is_file() {
                 values.extend(content(key, &full(&value)).map(|content| (key.name, content)));
