@@ -29,7 +29,8 @@ pub(super) fn typed_path(typed: impl AsRef<Path>) -> PathBuf {
 }
 
 fn argument_as_typed(argument: Arg) -> Arg {
-    let (id, value) = (argument.get_id().as_str(), argument.get_value_parser().type_id());
+    let id = argument.get_id().as_str();
+    let value = argument.get_value_parser().type_id();
     if !argument.get_action().takes_values() {
         argument
     } else if value == TypeId::of::<PathBuf>() {

@@ -426,7 +426,8 @@ impl Context {
     /// The profile's key.
     pub(crate) fn identity(profile: &Profile) -> Result<Identity, Failure> {
         Identity::load(&profile.key_path()).map_err(|error| {
-            let (is_missing, name) = (matches!(error, IdentityError::Missing { .. }), &profile.file.name);
+            let is_missing = matches!(error, IdentityError::Missing { .. });
+            let name = &profile.file.name;
             let hint =
                 format!("`gaggle login {name} --password` (or --code) creates a new key; otherwise ask an operator");
             if is_missing { Failure::from(error).hint(hint) } else { error.into() }

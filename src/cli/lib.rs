@@ -71,7 +71,8 @@ fn command_line() -> clap::Command {
 
 /// The layout of `gaggle --help`. It groups the commands and leaves the rest to `gaggle man`, to fit one screen.
 fn help_template() -> String {
-    let (commands, heading) = (commands::overview(), *Styles::default().get_header());
+    let commands = commands::overview();
+    let heading = *Styles::default().get_header();
     format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{commands}\n{heading}Options:{heading:#}\n{{options}}\n\n\
          To start, run `gaggle up`; then, in another terminal, `gaggle login ann`.\n\

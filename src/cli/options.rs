@@ -137,7 +137,8 @@ mod tests {
     fn flags_win_over_the_environment() {
         let environment = |name: &str| (name == "GAGGLE_AS").then(|| OsString::from("bob"));
         let filled = |flag: Option<&str>, variable: &dyn Fn(&str) -> Option<OsString>| {
-            let (profile, timeout) = (flag.map(|name| name.parse().unwrap()), Duration::from_secs(1));
+            let profile = flag.map(|name| name.parse().unwrap());
+            let timeout = Duration::from_secs(1);
             let mut options = GlobalOptions { topology: None, profile, via: None, timeout, json: false };
             options.fill_in(variable).map(|()| options.profile.map(|name| name.to_string()))
         };

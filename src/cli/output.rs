@@ -573,7 +573,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_in_chat_shows_times_and_names_commands_as_chat_does() {
-        let (output, now) = (Output::new(Reader::Plain, Times::Short), when::now());
+        let output = Output::new(Reader::Plain, Times::Short);
+        let now = when::now();
         assert_eq!(output.time(now, Reading::Now), "just now    ");
         assert_eq!(captured("/", async { output.time(now, Reading::Now) }).await.0, minutes_text(now));
         assert_eq!((prefix(), captured("/", async { prefix() }).await.0), ("gaggle ", "/"));

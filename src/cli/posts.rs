@@ -116,7 +116,8 @@ pub(crate) fn kept(path: &Path) -> Vec<KnownPost> {
 /// Several matches are an error, because an attacker may have chosen an id to be mistaken for another post's. For the
 /// same reason, an id that looks like a full name matches only if its author is `me`.
 pub(crate) fn find(posts: Vec<KnownPost>, text: &str, me: Option<&str>) -> Result<Option<PostId>, Failure> {
-    let (mut shown, mut ending) = (BTreeMap::new(), BTreeMap::new());
+    let mut shown = BTreeMap::new();
+    let mut ending = BTreeMap::new();
     for post in posts {
         let request = post.id.request.as_str();
         let is_full = |(name, id): (&str, &str)| {
@@ -285,7 +286,8 @@ mod tests {
 
     #[test]
     fn a_chosen_id_cannot_impersonate_the_full_name_of_another_post() {
-        let (real, other) = (post(1, "daily"), post(2, "user1/daily"));
+        let real = post(1, "daily");
+        let other = post(2, "user1/daily");
         assert_eq!(find(vec![other.clone(), real.clone(), post(1, "Daily")], "user1/daily"), Ok(Some(real.id)));
         assert_eq!(find(vec![other.clone()], "user1/daily"), Ok(None));
         assert_eq!(super::find(vec![other.clone()], "user1/daily", Some("user2")), Ok(Some(other.id)), "its author");
@@ -295,7 +297,8 @@ mod tests {
     #[test]
     fn a_retry_means_the_same_last_post() {
         let home = tempfile::tempdir().unwrap();
-        let (path, id) = (home.path().join("last"), |id: &str| naming(&id.parse().unwrap(), "last"));
+        let path = home.path().join("last");
+        let id = |id: &str| naming(&id.parse().unwrap(), "last");
         assert_eq!(meant(&path, &id("a")), None);
         // Commands may run at the same time.
         std::thread::scope(|threads| {

@@ -370,7 +370,8 @@ mod tests {
     fn a_command_that_ends_after_a_login_does_not_undo_it() {
         let home = tempfile::tempdir().unwrap();
         let profiles = Profiles::at(home.path().to_owned());
-        let (old, director) = (begin(&profiles, "ann"), "M2".parse().unwrap());
+        let old = begin(&profiles, "ann");
+        let director = "M2".parse().unwrap();
         let mut new = old.clone();
         new.file.topology = Some("new.toml".into());
         new.save().unwrap();

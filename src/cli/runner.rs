@@ -71,7 +71,8 @@ pub(crate) async fn interruptible<T>(command: impl Future<Output = Result<T, Fai
 pub(crate) async fn cancellable<T: Send + 'static>(
     work: impl FnOnce(&CancellationToken) -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
-    let (interrupt, cancel) = (interrupted(), CancellationToken::new());
+    let interrupt = interrupted();
+    let cancel = CancellationToken::new();
     let cancelled = cancel.clone();
     let mut working = spawn_blocking(move || work(&cancelled));
     let joined = tokio::select! {

@@ -144,7 +144,8 @@ impl Acknowledged {
     /// Warns if the write has fewer copies than were requested.
     pub(crate) fn warn_of_copies(&self, output: Output) {
         if self.lacks_copies() {
-            let (copies, wanted) = (self.written.copies, self.written.ack.copies(self.hosts));
+            let copies = self.written.copies;
+            let wanted = self.written.ack.copies(self.hosts);
             let message = format!(
                 "only {copies} of {wanted} copies so far; the other hosts will receive it when they are reachable"
             );
@@ -196,7 +197,8 @@ pub(crate) fn notice_text(notice: &Notice) -> (&'static str, String) {
             let length = |(first, last): &(EntryId, EntryId)| last.seq.0.saturating_sub(first.seq.0).saturating_add(1);
             let count = gaps.iter().map(length).fold(0, u64::saturating_add);
             let hosts: BTreeSet<String> = gaps.iter().map(|(first, _)| first.origin.host.to_string()).collect();
-            let (hosts, changes) = (Vec::from_iter(hosts).join(", "), if count == 1 { "change" } else { "changes" });
+            let hosts = Vec::from_iter(hosts).join(", ");
+            let changes = if count == 1 { "change" } else { "changes" };
             let message = format!(
                 "no reachable host has {count} {changes} that you saw or made on {hosts}; continuing with the available data"
             );
@@ -391,7 +393,8 @@ impl Session {
             self.0.has_post_failed.store(result.is_err(), Ordering::Relaxed);
         }
         if let (Some(profile), Ok(Acknowledged { written, .. })) = (&self.0.profile, &result) {
-            let (path, post) = (profile.newest_path(), PostId { author: written.accepted.user, request: id });
+            let path = profile.newest_path();
+            let post = PostId { author: written.accepted.user, request: id };
             if is_post {
                 posts::note_newest(&path, written.accepted.hlc, &post);
                 posts::keep_own(&profile.posts_path(), &post, profile.file.name.as_str());
@@ -440,7 +443,8 @@ impl Session {
 
     /// The names in a list of accounts, sorted without case.
     pub(crate) async fn names(&self, accounts: Related) -> Result<Vec<String>, Failure> {
-        let (mut names, mut before) = (Vec::new(), None);
+        let mut names = Vec::new();
+        let mut before = None;
         loop {
             let query = Query::new_related(accounts.clone(), before, u32::MAX);
             let page = self.0.client.profiles(query).await?;
@@ -523,7 +527,8 @@ impl Session {
 
     /// Prints notices until the session ends. Also warns once if no host serves it after [`SILENCE_MAX`].
     pub(crate) fn print_notices(&self) -> JoinHandle<()> {
-        let (mut notices, output) = (self.0.client.notices(), self.0.output);
+        let mut notices = self.0.client.notices();
+        let output = self.0.output;
         let weak = Arc::downgrade(&self.0);
         spawn(async move {
             let print_all = async {
@@ -574,7 +579,8 @@ impl Inner {
     fn save_token(&self) -> Result<(), Failure> {
         let Some(profile) = self.kept_profile() else { return Ok(()) };
         let lock = || self.saved.lock().unwrap_or_else(PoisonError::into_inner);
-        let (before, seen) = (lock().clone(), self.client.token());
+        let before = lock().clone();
+        let seen = self.client.token();
         profile.merge_token(&before, &seen)?;
         *lock() = seen;
         Ok(())

@@ -99,7 +99,9 @@ fn plain_fields(status: &impl Serialize) -> Value {
 }
 
 fn host_json(host: &HostStatus) -> Value {
-    let (vector, digest, processes) = (VersionVector::new(), Digest::default(), Vec::new());
+    let vector = VersionVector::new();
+    let digest = Digest::default();
+    let processes = Vec::new();
     let mut value = plain_fields(&HostStatus { vector, digest, processes, report: None, ..host.clone() });
     value.as_object_mut().map(|fields| fields.shift_remove("report"));
     let vector: Map<String, Value> =
@@ -333,9 +335,11 @@ mod tests {
     #[test]
     fn gateways_and_reports_add_keys_and_a_table() {
         let status = cluster();
-        let (process, host, alarm) =
-            (status.hosts[1].processes[0].id, status.hosts[1].name, Alarm::new("a_b", "p", "n"));
-        let (problem, certificate_expires) = (Some(alarm.clone()), Some(1_700_000_000));
+        let process = status.hosts[1].processes[0].id;
+        let host = status.hosts[1].name;
+        let alarm = Alarm::new("a_b", "p", "n");
+        let problem = Some(alarm.clone());
+        let certificate_expires = Some(1_700_000_000);
         let gateway = build!(GatewayStatus {
             problem,
             is_listening: true,
@@ -364,7 +368,8 @@ mod tests {
         let hearing = |name: &str, lost: [(&str, u8); 2]| {
             let heard =
                 lost.map(|(other, lost_percent)| HeardHost { host: other.parse().unwrap(), clock_us: 0, lost_percent });
-            let (own, health) = (host(name, "P"), HostHealth { heard: heard.into(), ..HostHealth::default() });
+            let own = host(name, "P");
+            let health = HostHealth { heard: heard.into(), ..HostHealth::default() };
             let report = HostReport {
                 host: own.name,
                 at: Hlc(1),

@@ -61,7 +61,9 @@ fn rows(
     columns: usize,
     first_row: impl Fn(&str, usize) -> (usize, Option<usize>),
 ) -> Vec<Range<usize>> {
-    let (mut rows, mut start, mut room) = (Vec::new(), 0, first_columns);
+    let mut rows = Vec::new();
+    let mut start = 0;
+    let mut room = first_columns;
     loop {
         let (length, next) = first_row(&text[start..], room);
         rows.push(start..start + length);
@@ -75,7 +77,8 @@ fn rows(
 fn first_row(text: &str, columns: usize) -> (usize, Option<usize>) {
     // A row does not end behind the spaces that it begins with.
     let begun = text.len() - text.trim_start_matches(' ').len();
-    let (mut used, mut word) = (0, 0);
+    let mut used = 0;
+    let mut word = 0;
     for (at, grapheme) in text.grapheme_indices(true) {
         match grapheme {
             "\n" => return (at, Some(at + 1)),
@@ -144,12 +147,15 @@ pub(crate) fn width(row: &str) -> usize {
 
 /// The row in which a terminal shows this column of a painted row, after it became so narrow that it had to wrap it.
 pub(crate) fn wrapped_row(row: &str, column: usize, columns: usize) -> usize {
-    let (mut wrapped, mut used, mut passed) = (0, 0, 0);
+    let mut wrapped = 0;
+    let mut used = 0;
+    let mut passed = 0;
     for grapheme in Painted::read(row).plain.graphemes(true) {
         // Not the most that it may take: with a row too many, what was printed above would be cleared.
         let width = grapheme.width();
         if used + width > columns {
-            (wrapped, used) = (wrapped + 1, 0);
+            wrapped += 1;
+            used = 0;
         }
         passed += width;
         if passed > column {
@@ -169,7 +175,8 @@ struct Painted<'a> {
 
 impl<'a> Painted<'a> {
     fn read(text: &'a str) -> Self {
-        let (mut plain, mut colours) = (String::with_capacity(text.len()), vec![(0, "0")]);
+        let mut plain = String::with_capacity(text.len());
+        let mut colours = vec![(0, "0")];
         let mut pieces = text.split("\u{1b}[");
         plain.push_str(pieces.next().unwrap_or_default());
         for piece in pieces {

@@ -161,7 +161,8 @@ impl Editor {
             Way::Down => Some(row + 1),
         };
         let Some(target) = target.filter(|row| *row < rows.len()) else { return false };
-        let (next, target) = (rows.get(target + 1), &rows[target]);
+        let next = rows.get(target + 1);
+        let target = &rows[target];
         let mut used = 0;
         let characters = self.text[target.clone()].grapheme_indices(true);
         let before = characters.take_while(|(_, character)| {

@@ -330,7 +330,8 @@ impl Chat {
     pub(crate) fn handle_paste(&mut self, text: &str) {
         let text = convert::plain(text);
         let text = text.trim_matches('\n');
-        (self.completion, self.refusal) = (None, None);
+        self.completion = None;
+        self.refusal = None;
         if let Some(earlier) = self.pasted.take() {
             self.input.insert(&format!("{earlier}\n"));
         }

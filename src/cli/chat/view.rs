@@ -159,12 +159,14 @@ impl Chat {
 
 /// What Tab offers, from the one that was taken on, as far as there is room.
 fn offered(completion: &Completion, room: usize, output: Output) -> String {
-    let (taken, candidates) = (completion.taken, &completion.candidates);
+    let taken = completion.taken;
+    let candidates = &completion.candidates;
     let first = &candidates[taken];
     let about = if first.about.is_empty() { String::new() } else { format!(" ({})", first.about) };
     // What a post says may be long.
     let first = cut(&format!("{}{about}", first.text), room);
-    let (mut used, mut others) = (first.width(), String::new());
+    let mut used = first.width();
+    let mut others = String::new();
     for candidate in candidates[taken + 1..].iter().chain(&candidates[..taken]) {
         let text = format!("  {}", candidate.text);
         used += text.width();

@@ -231,7 +231,8 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Entry> {
 /// The grouped list of commands in `gaggle --help`, in clap's styles.
 pub(crate) fn overview() -> String {
     let styles = Styles::default();
-    let (heading, literal) = (styles.get_header(), styles.get_literal());
+    let heading = styles.get_header();
+    let literal = styles.get_literal();
     let names = |row: &Row| row.entries.iter().map(Entry::shown_name).collect::<Vec<_>>().join(", ");
     let width = GROUPS.iter().flat_map(|group| group.rows).map(|row| names(row).len()).max().unwrap_or_default();
     let line = |row: &Row| format!("  {literal}{:width$}{literal:#}  {}\n", names(row), row.summary);

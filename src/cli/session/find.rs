@@ -57,7 +57,8 @@ impl Session {
         if text == "last" && self.0.has_post_failed.load(Ordering::Relaxed) {
             return Err(unknown("your last post failed: specify the post by its id".to_owned()));
         }
-        let (shown, me) = (self.shown_posts(), self.0.profile.as_ref().map(|profile| profile.file.name.as_str()));
+        let shown = self.shown_posts();
+        let me = self.0.profile.as_ref().map(|profile| profile.file.name.as_str());
         if text != "last"
             && let Some(post) = posts::find(shown, text, me)?
         {

@@ -68,7 +68,8 @@ impl<'a> Uploader<'a> {
         }
         let http = HttpClientBuilder::for_urls(session.gateways(), CONNECT_WAIT).and_then(HttpClientBuilder::build);
         let uploader = Self { session, http: http.map_err(failed)?, token: format!("p.{}", secret()?) };
-        let (username, code) = (session.who_am_i().await?.name, read_code(&secret()?)?);
+        let username = session.who_am_i().await?.name;
+        let code = read_code(&secret()?)?;
         let offer = Operation::offer_code(code.as_str(), session.client().time_in(CODE_LIFETIME));
         session.write_anew(offer.map_err(failed)?, Some(AckLevel::All)).await?;
         let login = Content::Json(json!({"username": username, "code": code, "token": uploader.token}));
@@ -222,7 +223,8 @@ async fn with_content(request: Builder, content: &Content<'_>) -> Result<Request
         Content::Empty => request.body(Body::empty()),
         Content::Json(json) => request.header(header::CONTENT_TYPE, "application/json").body(json.to_string().into()),
         Content::File(name, path) => {
-            let ((file, bytes), boundary) = (open_file(path).await?, secret()?);
+            let (file, bytes) = open_file(path).await?;
+            let boundary = secret()?;
             let head =
                 format!("--{boundary}\r\nContent-Disposition: form-data; name=\"{name}\"; filename=\"upload\"\r\n\r\n");
             let tail = format!("\r\n--{boundary}--\r\n");

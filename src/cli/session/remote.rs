@@ -195,7 +195,8 @@ impl Session {
             Federates::Unknown => return all_unknown("no gateway is available to look it up"),
             Federates::Yes => self.resolve(handles).await,
         };
-        let (mut failures, results) = (Vec::new(), results.unwrap_or_else(|failure| vec![Err(failure); handles.len()]));
+        let mut failures = Vec::new();
+        let results = results.unwrap_or_else(|failure| vec![Err(failure); handles.len()]);
         for (handle, result) in handles.iter().zip(results) {
             failures.extend(async { self.wait_for_account(handle, &result?).await }.await.err());
         }

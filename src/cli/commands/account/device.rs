@@ -128,7 +128,9 @@ fn this_key(context: &Context) -> Result<UserId, Failure> {
 async fn list(context: &Context, session: &Session) -> Result<(), Failure> {
     let this = this_key(context)?;
     for device in session.client().devices().await? {
-        let (id, added, is_this) = (device.key.to_string(), device.added.wall(), device.key == this);
+        let id = device.key.to_string();
+        let added = device.added.wall();
+        let is_this = device.key == this;
         let name = if device.name.is_empty() { String::new() } else { format!("  {}", escape(&device.name)) };
         let mark = if is_this { "  (this device)" } else { "" };
         let text = format!("{}  added {}{name}{mark}", &id[..SHORT_CHARS], seconds_text(added));
@@ -149,7 +151,8 @@ async fn revoke(context: &Context, session: &Session, id: &str) -> Result<(), Fa
     };
     let is_this = device.key == this_key(context)?;
     let id = device.key.to_string();
-    let (value, text) = (json!({"id": id}), format!("revoked {}", &id[..SHORT_CHARS]));
+    let value = json!({"id": id});
+    let text = format!("revoked {}", &id[..SHORT_CHARS]);
     match session.write_anew(Operation::revoke_device(device.key), Some(AckLevel::All)).await {
         // The answer to an earlier attempt was lost.
         Err(failure) if is_this && failure.kind == Kind::Refused(ErrorCode::NotRegistered) => {

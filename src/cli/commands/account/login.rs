@@ -81,7 +81,8 @@ impl CliCommand for Login {
 impl Login {
     /// The writes that may make this key a device of an existing account, in the order to try them. Empty for a registration.
     fn device(&self, target: &Target) -> Result<Vec<Operation>, Failure> {
-        let (name, mut attempts) = (&*self.name.shown, Vec::new());
+        let name = &*self.name.shown;
+        let mut attempts = Vec::new();
         if self.password {
             for password in read("Password: ")?.spellings() {
                 let proof = stretch_password(&target.cluster, &self.name.registered, &password)?;

@@ -31,7 +31,8 @@ enum Action {
 
 impl CliCommand for Cert {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (Action::Renew, file) = (self.action, context.topology()?);
+        let Action::Renew = self.action;
+        let file = context.topology()?;
         let gateway = file.topology.processes().find(|process| process.http.is_some());
         let (Some(acme), Some(name), Some(gateway)) = (&file.settings.acme, file.topology.web.host(), gateway) else {
             let hint = format!("add an [acme] table to {}, or replace your own certificate's files", file.shown());

@@ -74,12 +74,15 @@ fn check(context: &Context, file: Option<PathBuf>) -> Result<(), Failure> {
     let file = file.map_or_else(|| context.topology(), |path| Ok(TopologyFile::read(&path)?))?;
     show::report_overridden(context, &file);
     let topology = &file.topology;
-    let (cluster, ack, hash) =
-        (&topology.cluster, topology.ack, format!("{:08x}", file.settings.unresolved(topology).hash()));
-    let (hosts, processes) = (topology.hosts.len(), topology.processes().count());
+    let cluster = &topology.cluster;
+    let ack = topology.ack;
+    let hash = format!("{:08x}", file.settings.unresolved(topology).hash());
+    let hosts = topology.hosts.len();
+    let processes = topology.processes().count();
     let value =
         json!({"cluster": cluster, "hosts": hosts, "processes": processes, "ack": ack.to_string(), "hash": hash});
-    let (removals, file) = (file.retention_warnings(), file.shown());
+    let removals = file.retention_warnings();
+    let file = file.shown();
     let text =
         format!("{file}: valid: cluster {cluster}, {hosts} hosts, {processes} processes, ack {ack}, hash {hash}");
     context.output.print(value, &[vec![text], removals].concat().join("\n"))

@@ -100,7 +100,8 @@ fn lifetime(text: &str) -> Result<Duration, &'static str> {
 
 impl CliCommand for Host {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (file, output) = (context.topology()?, context.output);
+        let file = context.topology()?;
+        let output = context.output;
         check_managed(&file)?;
         match self.action {
             Action::Add(add) => with_hosts(context, &file, async |hosts| add.run(hosts, output).await),
@@ -135,7 +136,8 @@ async fn set_address(context: &Context, file: &TopologyFile, new: NewAddress) ->
                        each machine that it cannot reach";
         context.output.notice("offline", message);
     }
-    let (host, address) = (new.host.to_string(), normalized(&new.address));
+    let host = new.host.to_string();
+    let address = normalized(&new.address);
     context.output.print(
         json!({"host": host, "address": address, "replicated": is_shared}),
         &format!("{host} is now at {address}"),
@@ -150,7 +152,9 @@ impl Add {
         }
         for _ in 0..self.count {
             let token = hosts.add(self.host.or(self.replace), self.expires).await?;
-            let (name, expires, token) = (token.grant.name, rfc3339(Wall(token.grant.expires)), token.text());
+            let name = token.grant.name;
+            let expires = rfc3339(Wall(token.grant.expires));
+            let token = token.text();
             let command = format!("gaggle init --token {token} --address ADDRESS");
             let text = format!("on the machine for {name}, with its own address, before {expires}:\n  {command}");
             output.print(
@@ -170,7 +174,8 @@ impl ForceOption {
 
 fn list(hosts: &Hosts<'_>, output: Output) -> Result<(), Failure> {
     let row = |member: &Member, state: &str| {
-        let (address, port) = (&member.machine.address, member.machine.port);
+        let address = &member.machine.address;
+        let port = member.machine.port;
         json!({"host": member.name.to_string(), "state": state, "address": address, "port": port, "id": short_id(member), "expires": null})
     };
     let membership = hosts.membership();

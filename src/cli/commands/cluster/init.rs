@@ -185,7 +185,8 @@ impl CliCommand for Init {
         }
         let cluster = cluster.ok_or_else(|| Failure::usage("a new cluster needs --url"))?;
         let host = host.map_or_else(|| "a".parse::<HostId>(), Ok).map_err(|error| Failure::usage(error.to_string()))?;
-        let (plan, invite) = (new.plan(&cluster, host)?, new_code(4)?);
+        let plan = new.plan(&cluster, host)?;
+        let invite = new_code(4)?;
         let owner = FolderOwner::assume(&new.path)?;
         let file = new.found(&plan, &invite)?;
         drop(owner);
@@ -213,8 +214,8 @@ impl HttpsOptions {
         let web = Web { url: Some(url.to_owned()), ..Web::default() };
         let host = web.host().unwrap_or_default().trim_start_matches('[').trim_end_matches(']');
         let ip = host.parse::<IpAddr>().ok();
-        let (is_plain, is_local) =
-            (url.starts_with("http://"), host == "localhost" || ip.is_some_and(|ip| ip.is_loopback()));
+        let is_plain = url.starts_with("http://");
+        let is_local = host == "localhost" || ip.is_some_and(|ip| ip.is_loopback());
         let https = match self.cert.zip(self.key) {
             Some(_) if is_plain => return Err(Failure::usage("--cert needs an https URL")),
             Some((cert, key)) => Https::Files { cert, key },
@@ -258,8 +259,10 @@ enum Setup<'a> {
 /// Prints what was set up and what to do next.
 fn report(context: &Context, file: &TopologyFile, host: HostId, setup: Setup<'_>) -> Result<(), Failure> {
     let invite = if let Setup::Founded(invite) = setup { Some(invite) } else { None };
-    let (topology, settings) = (&file.topology, &file.settings);
-    let (url, start) = (topology.web.url.clone().unwrap_or_default(), context.start_command(file));
+    let topology = &file.topology;
+    let settings = &file.settings;
+    let url = topology.web.url.clone().unwrap_or_default();
+    let start = context.start_command(file);
     let mut lines = vec![format!("this machine is the host {host} of {} ({})", topology.cluster, shown(&file.path))];
     let keepalived = settings.floating_address.filter(|_| settings.failover.is_none()).and_then(|_| {
         let not_written = |failure: &Failure| {

@@ -54,7 +54,8 @@ impl CliCommand for Node {
         file.check_process(self.id).inspect_err(|_| tell_removed(self.id))?;
         let options = NodeOptions { topology: file.topology.clone(), base: file.base(), id: self.id };
         if let Some(process) = file.topology.process(self.id).filter(|_| self.check || self.verify) {
-            let (place, output) = (file.place(process.host), context.output);
+            let place = file.place(process.host);
+            let output = context.output;
             let report = move |problem: String| {
                 // The exit status reports it too.
                 let _ = output.print(json!({"problem": problem}), &problem);
@@ -88,7 +89,8 @@ impl CliCommand for Node {
 
 /// Turns a crash in a store into an error. Before a host starts, the stores of hosts that the topology lacks are opened.
 pub(crate) fn report_store_crashes(context: &Context, file: &TopologyFile) -> Result<(), Failure> {
-    let (data, output) = (file.base().join(&file.topology.data), context.output);
+    let data = file.base().join(&file.topology.data);
+    let output = context.output;
     exit_on_crash_below(data, move |problem| output.failure(&Failure::failed(problem)))
         .map_err(|error| Failure::failed(error.to_string()))
 }

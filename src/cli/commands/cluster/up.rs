@@ -144,7 +144,8 @@ async fn up(context: &Context, named: &[HostId], log: String) -> Result<(), Fail
     }
     data_note(context, &file).iter().for_each(|note| context.output.notice("data", note));
     file.retention_warnings().iter().for_each(|removal| context.output.notice("retention", removal));
-    let (topology_path, topology) = (file.path.clone(), file.topology.clone());
+    let topology_path = file.path.clone();
+    let topology = file.topology.clone();
     let options = UpOptions { topology_path, topology, hosts: hosts.clone(), log: Some(log) };
     let (supervisor, events) =
         Supervisor::start(options).map_err(|error| Failure::failed(format!("cannot start the processes: {error}")))?;
@@ -230,51 +231,52 @@ async fn watch(
     let mut next_recheck = now();
     let result = loop {
         tokio::select! {
-            event = events.recv() => match event {
-                Some(ChildEvent::Failed { id, status, message }) => {
-                    view.failed.insert(id);
-                    let failure = cannot_start(id, status, &message);
-                    if view.hosts_left(&file.topology, hosts).is_empty() {
-                        break Err(failure);
+                    event = events.recv() => match event {
+                        Some(ChildEvent::Failed { id, status, message }) => {
+                            view.failed.insert(id);
+                            let failure = cannot_start(id, status, &message);
+                            if view.hosts_left(&file.topology, hosts).is_empty() {
+                                break Err(failure);
+                            }
+                            view.failure(file, id, &failure)?;
+                            view.look(&file.topology, hosts)?;
+                        }
+                        Some(event) => {
+                            if let ChildEvent::Ready { id } = &event {
+                                file.clear_start_failure();
+                                view.forget_failure(&file.topology, *id);
+                            }
+                            view.event(&event)?;
+                            view.look(&file.topology, hosts)?;
+                        }
+                        None => break Err(Failure::failed("all processes exited").hint("see the log above")),
+                    },
+                    Some(status) = statuses.recv() => {
+                        if let Some((mut status, health)) = status {
+                            view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
+                            if now() >= next_recheck {
+                                let (alarms, in_force) = file.recheck(&status);
+                                next_recheck = now() + if alarms.is_empty() && in_force.is_some() { RECHECK } else { Duration::ZERO };
+                                status.alarms.extend(alarms);
+                                view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
+                            }
+                            // It may have been taken out of the topology file.
+                            view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
+                            view.status = Some(status);
+        view.answered = now();
+                        }
+                        view.look(&file.topology, hosts)?;
+                        view.draw()?;
+                        if started.elapsed() > HOLD_MAX {
+                            view.release_log();
+                        }
                     }
-                    view.failure(file, id, &failure)?;
-                    view.look(&file.topology, hosts)?;
-                }
-                Some(event) => {
-                    if let ChildEvent::Ready { id } = &event {
-                        file.clear_start_failure();
-                        view.forget_failure(&file.topology, *id);
+                    link = &mut link, if view.ready.is_some() => {
+                        view.link(link)?;
+                        view.release_log();
                     }
-                    view.event(&event)?;
-                    view.look(&file.topology, hosts)?;
+                    () = &mut stop => break Ok(()),
                 }
-                None => break Err(Failure::failed("all processes exited").hint("see the log above")),
-            },
-            Some(status) = statuses.recv() => {
-                if let Some((mut status, health)) = status {
-                    view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
-                    if now() >= next_recheck {
-                        let (alarms, in_force) = file.recheck(&status);
-                        next_recheck = now() + if alarms.is_empty() && in_force.is_some() { RECHECK } else { Duration::ZERO };
-                        status.alarms.extend(alarms);
-                        view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
-                    }
-                    // It may have been taken out of the topology file.
-                    view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
-                    (view.status, view.answered) = (Some(status), now());
-                }
-                view.look(&file.topology, hosts)?;
-                view.draw()?;
-                if started.elapsed() > HOLD_MAX {
-                    view.release_log();
-                }
-            }
-            link = &mut link, if view.ready.is_some() => {
-                view.link(link)?;
-                view.release_log();
-            }
-            () = &mut stop => break Ok(()),
-        }
     };
     asking.abort();
     view.release_log();
@@ -300,8 +302,10 @@ async fn ask(
     hosts: Vec<HostId>,
     statuses: mpsc::Sender<Option<(ClusterStatus, ClusterHealth)>>,
 ) {
-    let (started, mut session) = (now(), None::<Session>);
-    let (mut pause, mut wait) = (ASK_UNTIL_READY, ANSWER_WAIT);
+    let started = now();
+    let mut session = None::<Session>;
+    let mut pause = ASK_UNTIL_READY;
+    let mut wait = ANSWER_WAIT;
     loop {
         let asked = now();
         if session.is_none() {

@@ -69,7 +69,8 @@ async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), 
 
 async fn list(session: &Session) -> Result<(), Failure> {
     let filter = build!(AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() });
-    let (output, mut range) = (session.output(), build!(TimeRange { limit: u32::MAX, ..TimeRange::default() }));
+    let output = session.output();
+    let mut range = build!(TimeRange { limit: u32::MAX, ..TimeRange::default() });
     loop {
         let query = reads::admin::accounts(filter.clone(), range);
         let page = session.client().read(query).await?;

@@ -64,7 +64,8 @@ async fn end(session: &Session, back: Option<&String>, text: &str) -> Result<(),
         Some(name) => (Some(find(session, name).await?), Operation::add_device(name, code.clone()).fixed_id()),
         None => (None, None),
     };
-    let (id, op) = (used.unwrap_or_else(|| session.new_id()), Operation::end_invite(person, code.as_str()));
+    let id = used.unwrap_or_else(|| session.new_id());
+    let op = Operation::end_invite(person, code.as_str());
     let ended = session.moderate(Retry::Anew, id, Event::new("revoke_invite"), vec![op]).await;
     let ended = ended.map_err(|failure| {
         if failure.kind != Kind::Refused(ErrorCode::NotJoined) {
@@ -86,7 +87,8 @@ async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
 
 async fn invite_back(context: &Context, session: &Session, name: &str, until: Wall, span: &str) -> Result<(), Failure> {
     let name = &session.local_name(name);
-    let (person, code) = (find(session, name).await?, new_code(4)?);
+    let person = find(session, name).await?;
+    let code = new_code(4)?;
     let profile = session.client().profile(Some(name.to_owned())).await;
     let name = profile.as_ref().map_or(name.trim_start_matches('@'), |profile| &profile.name);
     // Revoke all credentials first, because an attacker may be logged in and know the password.

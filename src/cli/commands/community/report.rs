@@ -48,7 +48,8 @@ impl UserCommand for Report {
             Category::Violation => admin_model::Category::Violation,
             Category::Other => admin_model::Category::Other,
         };
-        let (id, classification) = (self.request.id(session.client()), Classification { category, rules: Vec::new() });
+        let id = self.request.id(session.client());
+        let classification = Classification { category, rules: Vec::new() };
         let post = session.post_for(&id, &self.post).await?;
         let report = admin_model::Report { account: post.author, posts: vec![post.clone()], comment, classification };
         if report.check_length().is_err() {

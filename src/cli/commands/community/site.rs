@@ -159,7 +159,8 @@ async fn picture(context: &Context, path: &Path, purpose: Purpose) -> Result<Att
             if matches!(error, MediaError::Failed(_)) { Kind::Failed } else { Kind::Refused(ErrorCode::BadRequest) };
         Failure::new(kind, format!("{}: {error}", path.display()))
     })?;
-    let (processed, output) = (&finished.processed, &context.output);
+    let processed = &finished.processed;
+    let output = &context.output;
     let original = Some(store(&topology, &finished.output(), processed.output.format.content_type(), output).await?);
     let preview = match processed.preview {
         Some(preview) => Some(store(&topology, &finished.preview(), preview.format.content_type(), output).await?),

@@ -72,13 +72,15 @@ impl CliCommand for Wave {
             Action::List { all } => list(session, if all { Selection::All } else { Selection::Open }).await,
             Action::Senders { id } => senders(session, find(session, id).await?.id).await,
             Action::LeaveOut { id, name, undo } => {
-                let (client, value) = (session.client(), if undo { Value::Off } else { Value::On });
+                let client = session.client();
+                let value = if undo { Value::Off } else { Value::On };
                 let sender = client.read(reads::admin::account(session.local_name(&name))).await?.profile.user;
                 client.leave_out(&find(session, id).await?, sender, value, None).await?;
                 print(session, &find(session, id).await?)
             }
             Action::Suspend { id, undo } => {
-                let (client, case) = (session.client(), find(session, id).await?);
+                let client = session.client();
+                let case = find(session, id).await?;
                 if undo && case.suspensions.is_empty() {
                     session.output().aside("this wave has no suspension to undo");
                 }
@@ -120,8 +122,8 @@ async fn senders(session: &Session, wave: Hlc) -> Result<(), Failure> {
         for (first, Sender { name, posts, text, is_left_out, is_suspended, .. }) in page.found {
             let line =
                 json!({"name": name, "posts": posts, "text": text, "left_out": is_left_out, "suspended": is_suspended});
-            let (note, text) =
-                (if is_left_out { " (left out)" } else { "" }, text.as_deref().unwrap_or("(private or deleted)"));
+            let note = if is_left_out { " (left out)" } else { "" };
+            let text = text.as_deref().unwrap_or("(private or deleted)");
             session.output().print(line, &format!("{}{note}: {}", escape(&name), escape(text)))?;
             before = Some(first);
         }

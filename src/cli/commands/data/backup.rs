@@ -212,7 +212,8 @@ impl Work {
     fn to_text(&self, contents: &BackupContents) -> String {
         let BackupSummary { head, rows, bytes } = &contents.summary;
         let made = seconds_text(head.made);
-        let (bytes, digest) = (bytes_text(*bytes), head.digest.to_string());
+        let bytes = bytes_text(*bytes);
+        let digest = head.digest.to_string();
         let BackupHead { host, entries, cluster, .. } = head;
         // The file is untrusted, so its text must not reach the terminal unescaped.
         let cluster = escape(cluster);

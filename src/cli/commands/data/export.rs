@@ -46,7 +46,8 @@ impl CliCommand for Export {
         as_operator(context, async |session| {
             let mut exporter =
                 Exporter::new(session.client(), scope, since.unwrap_or_default(), until, &context.output);
-            let (mut unsaved, mut private) = (0_u64, 0);
+            let mut unsaved = 0_u64;
+            let mut private = 0;
             while let Some(page) = exporter.next_page().await? {
                 // Before the lines, so that an import at the other end of a pipe finds the files.
                 for file in page.lines.iter().flat_map(|line| &line.files) {

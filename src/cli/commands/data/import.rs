@@ -41,7 +41,8 @@ impl CliCommand for Import {
     fn run(self, context: &Context) -> Result<(), Failure> {
         let unreadable = |error| Failure::usage(format!("{}: {error}", self.file.display()));
         if self.list.is_some() || (self.media.is_none() && import_own::recognises(&self.file)) {
-            let (file, name) = (File::open(&self.file).map_err(unreadable)?, import_own::name_of(&self.file));
+            let file = File::open(&self.file).map_err(unreadable)?;
+            let name = import_own::name_of(&self.file);
             let options = Options { name, list: self.list, visibility: self.visibility, scratch: std::env::temp_dir() };
             return as_person(context, async |session| import_own::run(session, file, options).await);
         }

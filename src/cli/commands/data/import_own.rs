@@ -30,7 +30,8 @@ pub(crate) fn recognises(path: &Path) -> bool {
     }
     let mut lines = Lines::new(file, LINE_BYTES_MAX);
     let first = std::iter::from_fn(|| lines.next_line().ok()??.ok()).find(|line| !line.trim().is_empty());
-    let (first, name) = (first.unwrap_or_default().to_lowercase(), name_of(path).to_lowercase());
+    let first = first.unwrap_or_default().to_lowercase();
+    let name = name_of(path).to_lowercase();
     let is_table = name.ends_with(".csv") || name.ends_with(".tsv") || ListKind::of_file(&name).is_some();
     let is_text = name.ends_with(".txt") && !first.is_empty();
     let is_row = !first.contains(['{', '[']) && (is_text || first.contains('@') || first.contains("://"));

@@ -28,7 +28,8 @@ enum Action {
 
 impl CliCommand for Media {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (Action::Move, file) = (self.action, context.topology()?);
+        let Action::Move = self.action;
+        let file = context.topology()?;
         file.check_user()?;
         on_one_thread(async {
             let work = async { Ok(move_to_bucket(&file, &context.output).await?) };

@@ -29,7 +29,8 @@ impl CliCommand for Mirror {
             address = text::read(std::io::stdin(), ADDRESS_BYTES_MAX)
                 .map_err(|error| Failure::usage(format!("cannot read the address: {error}")))?;
         }
-        let (database, cluster) = (&mirror::Connector::new(&address)?, &context.target()?.cluster);
+        let database = &mirror::Connector::new(&address)?;
+        let cluster = &context.target()?.cluster;
         as_operator(context, async |session| {
             Ok(mirror::Mirror { client: session.client(), cluster, database, reporter: &context.output }.run().await?)
         })

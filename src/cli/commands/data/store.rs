@@ -33,7 +33,8 @@ enum Action {
 
 impl CliCommand for Store {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (Action::Accept { yes }, file) = (self.action, context.topology()?);
+        let Action::Accept { yes } = self.action;
+        let file = context.topology()?;
         let places = Vec::from_iter(hosts_here(&file.topology, &file.base()).into_iter().map(|host| file.place(host)));
         if places.is_empty() {
             let hint = "start the host, and run this on its machine as root or as the user that runs its processes";
@@ -49,7 +50,8 @@ impl CliCommand for Store {
             on_one_thread(input::confirm(context.output, lines.join("; ")))?;
         }
         for (place, findings) in places.iter().zip(found) {
-            let (_owner, suspicion) = (FolderOwner::assume(&place.folder().join("store"))?, place.suspicion());
+            let _owner = FolderOwner::assume(&place.folder().join("store"))?;
+            let suspicion = place.suspicion();
             for (sign, finding) in findings {
                 suspicion.accept(sign, &finding.text);
                 if suspicion.open(sign).is_some() {

@@ -80,7 +80,8 @@ impl Lines {
             self.output.notice("no-terminal", message);
         }
         let mut feed = session.client().subscribe(StreamKind::Home, page.cursor).await;
-        let (mut lines, mut is_input_open) = (input::lines(), true);
+        let mut lines = input::lines();
+        let mut is_input_open = true;
         let mut last_wait = None;
         while is_input_open || !self.writes.is_empty() || !self.unseen.is_empty() {
             if !is_input_open && self.writes.is_empty() {

@@ -176,7 +176,9 @@ fn up_to_text<'a>(command: &Command, line: &'a str) -> Vec<&'a str> {
     let flags: Vec<String> = command.get_arguments().filter_map(flag).collect();
     let next =
         |rest: &'a str| rest.split_once(char::is_whitespace).map_or((rest, ""), |(word, rest)| (word, rest.trim()));
-    let (mut options, mut positionals, mut rest) = (Vec::new(), vec!["--"], line.trim());
+    let mut options = Vec::new();
+    let mut positionals = vec!["--"];
+    let mut rest = line.trim();
     while !rest.is_empty() {
         let (word, after) = next(rest);
         if flags.iter().any(|flag| word.split('=').next() == Some(flag)) {
@@ -207,7 +209,8 @@ pub(crate) fn is_write(command: &Command) -> bool {
 /// Splits a line into words. Quotes group words, as in `--about="two words"`. Shell rules would not do, because `it's`
 /// would open a string and `#tag` a comment.
 fn split(line: &str) -> Vec<String> {
-    let (mut words, mut rest) = (Vec::new(), line.trim_start());
+    let mut words = Vec::new();
+    let mut rest = line.trim_start();
     while !rest.is_empty() {
         let option =
             rest.split_inclusive(['=', ' ']).next().filter(|word| word.starts_with("--") && word.ends_with('='));

@@ -58,7 +58,8 @@ pub(crate) fn run_without_command(context: &Context) -> Result<(), Failure> {
 
 /// The prompt on a terminal that cannot move its cursor (`TERM=dumb`). It has no line editor and no live view.
 async fn run_lines(session: &Session) -> Result<(), Failure> {
-    let (output, mut lines) = (session.output(), input::lines());
+    let output = session.output();
+    let mut lines = input::lines();
     loop {
         output.raw("gaggle> ")?;
         let Some(line) = lines.recv().await else { return output.line("") };
@@ -100,7 +101,8 @@ pub(crate) fn run(context: &Context, place: Place, bell: Bell) -> Result<(), Fai
         let notices = session.client().notices();
         let account = session.who_am_i().await?;
         let history_path = context.profile()?.history_path();
-        let (me, history) = (Me { name: account.name, user: account.user }, History::read(&history_path));
+        let me = Me { name: account.name, user: account.user };
+        let history = History::read(&history_path);
         let client = session.client().clone();
         let new_id = Box::new(move || client.new_request_id());
         let mut chat = Chat::new(me, session.served_by(), context.output, place, history, new_id);
@@ -348,7 +350,8 @@ impl Prompt<'_> {
     fn mark_notified(&mut self) -> Vec<Effect> {
         let excess = self.notified.len().saturating_sub(to_usize(limits::ANSWER_NOTIFICATIONS_MAX));
         self.notified.drain(..excess);
-        let (session, shown) = (self.session.clone(), self.notified.clone());
+        let session = self.session.clone();
+        let shown = self.notified.clone();
         self.read_at = None;
         // Replacing the set aborts any earlier attempt. If this attempt fails, the next one covers these too.
         self.marking = JoinSet::new();
@@ -370,7 +373,8 @@ impl Prompt<'_> {
                 self.area.suspend().map_err(|error| terminal_failure(&error))?;
             }
             Effect::Post(id, text) => {
-                let (prefix, turn) = (self.chat.prefix(), Arc::clone(&self.turn));
+                let prefix = self.chat.prefix();
+                let turn = Arc::clone(&self.turn);
                 self.answers.spawn(async move {
                     let _turn = turn.lock().await;
                     let write = || session.write(id.clone(), Operation::post(text.clone()), None);
@@ -396,7 +400,8 @@ impl Prompt<'_> {
     }
 
     fn run_command(&mut self, id: RequestId, line: &str) {
-        let (session, turn) = (self.session.clone(), Arc::clone(&self.turn));
+        let session = self.session.clone();
+        let turn = Arc::clone(&self.turn);
         let prefix = self.chat.prefix();
         let parsed = in_session::parse(prefix, line, &id);
         let place = self.chat.place();

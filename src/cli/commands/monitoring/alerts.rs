@@ -27,10 +27,12 @@ enum Action {
 
 impl CliCommand for Alerts {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (Action::Test, file) = (self.action, context.topology()?);
+        let Action::Test = self.action;
+        let file = context.topology()?;
         as_operator(context, async |session| {
             let host = file.hosts_here().pop().ok_or_else(|| Failure::usage("run this on a machine of the cluster"))?;
-            let (client, events) = (session.client().clone(), EventFolder::new(&file.place(host).folder(), host));
+            let client = session.client().clone();
+            let events = EventFolder::new(&file.place(host).folder(), host);
             let results =
                 Channels { client, topology: &file.topology, settings: &file.settings, events }.test().await?;
             if results.is_empty() {

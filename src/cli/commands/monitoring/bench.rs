@@ -73,7 +73,8 @@ impl Bench {
         } else {
             // These flags refer to the real cluster.
             let mut own = context.clone();
-            (own.options.via, own.options.profile) = (None, None);
+            own.options.via = None;
+            own.options.profile = None;
             let work = async |cluster: &mut Cluster| {
                 measure(&own, &Context::target_of_file(cluster.file().clone())?, &plan).await
             };
@@ -97,7 +98,8 @@ fn print(output: Output, plan: &Plan, report: &Report) -> Result<(), Failure> {
         output.notice("bench-errors", &format!("{} requests failed; first error: {error}", report.requests.errors));
     }
     let mut rows = if plan.workload == Workload::Idle { usage_rows(plan, report) } else { request_rows(plan, report)? };
-    let (acknowledged, stored) = (report.posts_acknowledged, report.posts_stored);
+    let acknowledged = report.posts_acknowledged;
+    let stored = report.posts_stored;
     if output.is_json() {
         rows[0]["posts"] = json!({"acknowledged": acknowledged, "stored": stored});
         return rows.into_iter().try_for_each(|row| output.print(row, ""));

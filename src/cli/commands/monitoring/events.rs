@@ -62,7 +62,8 @@ impl CliCommand for Events {
 
 fn print(output: Output, event: &Recorded) -> Result<(), Failure> {
     let Recorded { host, kind, found, done, .. } = event;
-    let (time, process) = (rfc3339(event.time), event.process.map(|process| process.to_string()));
+    let time = rfc3339(event.time);
+    let process = event.process.map(|process| process.to_string());
     let text = format!("{time}  {kind:8}  {host}  {}: {}", escape(found), escape(done));
     let value =
         json!({"time": time, "host": host.to_string(), "process": process, "kind": kind, "found": found, "done": done});

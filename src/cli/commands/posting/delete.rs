@@ -53,7 +53,8 @@ async fn refuse_boost(session: &Session, text: &str) -> Result<(), Failure> {
     let Some(made) = posts::clock_of_link(text) else { return Ok(()) };
     let found = session.timeline(Timeline::At(made), 1, None).await?.posts.pop();
     let Some(PostView { id, details: PostDetails { boosted_by: Some(name), .. }, .. }) = found else { return Ok(()) };
-    let (id, prefix) = (short_id(id.as_str()), prefix());
+    let id = short_id(id.as_str());
+    let prefix = prefix();
     let message = format!("this URL points to a boost by {}, not to the post {id}", escape(&name));
     let hint = format!("`{prefix}unboost {id}` removes your boost; `{prefix}delete {id}` deletes the post");
     Err(Failure::usage(message).hint(hint))

@@ -70,7 +70,8 @@ async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> 
 }
 
 async fn show(session: &Session, names: Vec<String>, count: u32) -> Result<(), Failure> {
-    let (client, output) = (session.client(), session.output());
+    let client = session.client();
+    let output = session.output();
     let mut participants = vec![client.who_am_i().await?.user];
     for name in &names {
         participants.push(client.profile(Some(session.account_name(name).await?)).await?.user);
@@ -101,7 +102,8 @@ async fn show(session: &Session, names: Vec<String>, count: u32) -> Result<(), F
 
 /// Lists the most recent conversations, the newest last.
 async fn list(session: &Session, count: u32) -> Result<(), Failure> {
-    let (client, output) = (session.client(), session.output());
+    let client = session.client();
+    let output = session.output();
     let mut found: Vec<Conversation> = Vec::new();
     while found.len() < to_usize(count) {
         let page = client.conversations(found.last().map(|oldest| oldest.last.details.created), count).await?;

@@ -24,7 +24,8 @@ pub(crate) struct Edit {
 
 impl UserCommand for Edit {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (text, id) = (post_text(&self.text)?, self.request.id(session.client()));
+        let text = post_text(&self.text)?;
+        let id = self.request.id(session.client());
         let op = Operation::edit(session.post_for(&id, &self.post).await?, text);
         session.write(id, op, None).await?.print_post(session.output(), "edited")
     }

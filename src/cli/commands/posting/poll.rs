@@ -51,7 +51,8 @@ impl UserCommand for NewPoll {
             ..Poll::new(&self.options, self.duration)
         });
         poll.check().map_err(|problem| Failure::usage(problem.to_owned()))?;
-        let (visibility, id) = (self.audience.visibility, self.request.id(session.client()));
+        let visibility = self.audience.visibility;
+        let id = self.request.id(session.client());
         let post = build!(NewPost { poll: Some(Box::new(poll)), visibility, ..self.labels.before(&self.text)? });
         post::publish(session, id, post).await
     }

@@ -192,7 +192,8 @@ pub(crate) async fn publish(session: &Session, id: RequestId, post: NewPost) -> 
 
 /// Prints the acknowledgement of a post; `done` is its first word.
 pub(crate) fn print(output: Output, done: &str, id: &RequestId, answer: &Acknowledged) -> Result<(), Failure> {
-    let (written, accepted) = (&answer.written, &answer.written.accepted);
+    let written = &answer.written;
+    let accepted = &answer.written.accepted;
     let value = json!({
         "id": id.as_str(),
         "at": rfc3339(answer.date),
@@ -226,7 +227,8 @@ impl Post {
 
     /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
     fn check_attachments(&self) -> Result<NewPost, Failure> {
-        let (files_max, chars_max) = (limits::POST_ATTACHMENTS_MAX, limits::DESCRIPTION_CHARS_MAX);
+        let files_max = limits::POST_ATTACHMENTS_MAX;
+        let chars_max = limits::DESCRIPTION_CHARS_MAX;
         let problem = if self.text == "-" {
             "--attach cannot be combined with posting the lines of standard input".to_owned()
         } else if self.attach.len() > files_max {
@@ -287,7 +289,8 @@ impl Post {
         }
         let mut lines = input::lines();
         let mut waiting: VecDeque<Result<Sent, Failure>> = VecDeque::new();
-        let (mut is_input_open, mut first_failure) = (true, None);
+        let mut is_input_open = true;
+        let mut first_failure = None;
         let mut last = 0;
         while is_input_open || !waiting.is_empty() {
             tokio::select! {

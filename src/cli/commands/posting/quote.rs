@@ -29,7 +29,8 @@ pub(crate) struct Quote {
 
 impl UserCommand for Quote {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (comment, id) = (self.labels.before(&self.text)?, self.request.id(session.client()));
+        let comment = self.labels.before(&self.text)?;
+        let id = self.request.id(session.client());
         let quote = Some(session.parent_for(&id, &self.post).await?);
         post::publish(session, id, build!(NewPost { quote, visibility: self.audience.visibility, ..comment })).await
     }

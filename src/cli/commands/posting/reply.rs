@@ -33,8 +33,10 @@ pub(crate) struct Reply {
 
 impl UserCommand for Reply {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (reply, id) = (self.labels.before(&self.text)?, self.request.id(session.client()));
-        let (parent, visibility) = (session.parent_for(&id, &self.post).await?, self.audience.visibility);
+        let reply = self.labels.before(&self.text)?;
+        let id = self.request.id(session.client());
+        let parent = session.parent_for(&id, &self.post).await?;
+        let visibility = self.audience.visibility;
         // Without a visibility, the cluster copies the parent's, and its participants.
         let is_restricted = visibility.is_some_and(Visibility::is_restricted);
         let to = if is_restricted { participants(session, &parent).await? } else { Vec::new() };

@@ -263,7 +263,8 @@ impl CliCommand for Suspend {
 }
 
 async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
-    let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Suspend, "suspended"));
+    let id = request.id(session.client());
+    let (value, words) = undo.value(Collection::Suspend, "suspended");
     let name = session.local_name(&name);
     let mut ops = vec![Operation::set_account(Collection::Suspend, name.clone(), value)];
     // Unlike profiles, relationships include suspended accounts.
@@ -286,7 +287,8 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
 
 /// Suspends an account unless it is suspended already, and locks it.
 async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<(), Failure> {
-    let (client, name) = (session.client(), session.local_name(name));
+    let client = session.client();
+    let name = session.local_name(name);
     let user = client.read(reads::admin::account(name.clone())).await?.profile.user;
     let turn_on = |collection| vec![Operation::set_account(collection, name.clone(), Value::On)];
     // In an older cluster, this fails before anything has changed.
@@ -301,7 +303,8 @@ async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<
 }
 
 async fn list_suspended(session: &Session) -> Result<(), Failure> {
-    let (output, names) = (session.output(), session.client().read(reads::admin::suspended()).await?);
+    let output = session.output();
+    let names = session.client().read(reads::admin::suspended()).await?;
     if names.is_empty() {
         output.aside("no accounts are suspended");
     }
@@ -335,7 +338,8 @@ impl CliCommand for Remove {
 }
 
 async fn remove(session: &Session, OfPost { post, undo, request }: OfPost) -> Result<(), Failure> {
-    let (id, (value, words)) = (request.id(session.client()), undo.value(Collection::Remove, "removed"));
+    let id = request.id(session.client());
+    let (value, words) = undo.value(Collection::Remove, "removed");
     let post = session.post_for(&id, &post).await?;
     let mut ops = vec![Operation::set_post(Collection::Remove, post.clone(), value.clone())];
     let found = read(session, &post).await;

@@ -73,7 +73,8 @@ pub(crate) async fn find(session: &Session, wanted: &str) -> Result<u64, Failure
 
 impl UserCommand for Lists {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (client, output) = (session.client(), session.output());
+        let client = session.client();
+        let output = session.output();
         let done = |id: u64, text: String| output.print(json!({"id": id.to_string()}), &escape(&text));
         match self.action {
             None => {

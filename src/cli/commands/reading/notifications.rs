@@ -35,7 +35,8 @@ pub(crate) struct Notifications {
 
 impl UserCommand for Notifications {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (output, read) = (session.output(), if self.all { ReadOnes::Included } else { ReadOnes::LeftOut });
+        let output = session.output();
+        let read = if self.all { ReadOnes::Included } else { ReadOnes::LeftOut };
         let (found, cursor) = unread(session, read).await?;
         let reading = if self.follow { Reading::Later } else { Reading::Now };
         for notification in found.iter().rev() {
@@ -139,10 +140,12 @@ fn print(output: Output, notification: &Notification, reading: Reading) -> Resul
         value = with_audience_and_warning(value, post);
     }
     if let Some(notice) = &notification.notice {
-        (value["text"], value["type"]) = (json!(notice.summary().1), json!(notice.subject.type_name()));
+        value["text"] = json!(notice.summary().1);
+        value["type"] = json!(notice.subject.type_name());
     }
     if let Some(warning) = &notification.warning {
-        (value["text"], value["action"]) = (json!(warning.text), json!(warning.sanction));
+        value["text"] = json!(warning.text);
+        value["action"] = json!(warning.sanction);
     }
     if output.is_json() {
         return output.print(value, "");

@@ -101,7 +101,8 @@ impl UserCommand for ShowTimeline {
         if page.posts.is_empty() && count > 0 && !self.follow && !(is_whole && list == StreamKind::Home) {
             session.output().aside("no posts");
         }
-        let (posts, output) = (if count > 0 { page.posts } else { Vec::new() }, session.output());
+        let posts = if count > 0 { page.posts } else { Vec::new() };
+        let output = session.output();
         if !self.follow {
             return session.show_list(&posts, Reading::Now);
         }

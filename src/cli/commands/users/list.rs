@@ -18,7 +18,8 @@ pub(crate) struct List {}
 
 impl UserCommand for List {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let (client, output) = (session.client(), session.output());
+        let client = session.client();
+        let output = session.output();
         let mut parts = vec![
             ("users", client.list(ListPart::Users).await?),
             ("joined", client.list(ListPart::Joined).await?),

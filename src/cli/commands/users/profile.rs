@@ -172,7 +172,8 @@ pub(crate) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     let counts = match remote {
         Some(remote) => {
             let url = remote.url.as_ref().unwrap_or(&remote.uri);
-            (value["uri"], value["url"]) = (json!(remote.uri), json!(url));
+            value["uri"] = json!(remote.uri);
+            value["url"] = json!(url);
             format!("{}; known here: {counts}", escape(url))
         }
         None => format!("{counts}, registered {}", seconds_text(profile.created_at())),

@@ -76,7 +76,8 @@ fn read_value(key: &Key, name: &str, typed: &str) -> io::Result<String> {
 impl ChangeOptions {
     /// Validates the changes, asks if they cost data, and stores them.
     pub(super) fn apply(&self, context: &Context, changes: &[Change]) -> Result<(), Failure> {
-        let (file, output) = (context.topology()?, context.output);
+        let file = context.topology()?;
+        let output = context.output;
         if self.offline {
             let _owner = FolderOwner::assume(&file.certs().join("private"))?;
             return on_one_thread(interruptible(self.commit(output, &file, None, changes)));

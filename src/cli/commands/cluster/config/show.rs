@@ -57,7 +57,8 @@ fn to_json(layers: &Layers, resolved: &Resolved, key: &Key) -> Value {
 }
 
 fn to_row(layers: &Layers, resolved: &Resolved, key: &Key) -> Value {
-    let (origin, missing) = (layers.origin(key), layers.missing_for(key));
+    let origin = layers.origin(key);
+    let missing = layers.missing_for(key);
     let secret = (key.is_secret() && origin != Origin::Default).then(|| "(secret)".to_owned());
     let notes = [
         layers.adopted_from(key).map(|host| format!("typed in the file of {host}")),

@@ -13,11 +13,13 @@ use gaggle_ops::demo;
 
 /// Runs until it is interrupted. It reads no configuration and no profile.
 pub(super) async fn run(output: Output) -> Result<(), Failure> {
-    let (started, code) = (now(), new_code(3)?);
+    let started = now();
+    let code = new_code(3)?;
     let model = Topology::parse(REFERENCE_TEXT, "lenss.toml").map_err(|error| Failure::failed(error.to_string()))?;
     output.notice("starting", "starting a demo cluster; Ctrl-C stops it and deletes its data");
     let on_ready = |file: &TopologyFile| {
-        let (seconds, path) = (started.elapsed().as_secs_f64(), file.path.display().to_string());
+        let seconds = started.elapsed().as_secs_f64();
+        let path = file.path.display().to_string();
         let text = format!("ready in {seconds:.2} s; commands reach it with --topology {path}");
         read_or_not(output.print(json!({"ready": true, "seconds": seconds, "topology": path}), &text))?;
         let Some(gateway) = file.topology.processes().find_map(|process| process.http) else { return Ok(()) };

@@ -129,7 +129,8 @@ impl Now {
         if self.scheduled {
             become_child();
         }
-        let (file, output) = (context.topology()?, context.output);
+        let file = context.topology()?;
+        let output = context.output;
         file.backup()?;
         let host = self.host.or_else(|| hosts_here(&file.topology, &file.base()).first().copied());
         let place = local_host_place(&file, host)?;
@@ -175,7 +176,8 @@ impl Now {
         }
         let Created { backup, new_media_files, pruned } = job.run(coverage, cancel)?;
         let mut value = to_json(&backup);
-        (value["new_media_files"], value["pruned"]) = (json!(new_media_files), json!(pruned));
+        value["new_media_files"] = json!(new_media_files);
+        value["pruned"] = json!(pruned);
         let text = format!(
             "saved and verified {}; {new_media_files} were new; deleted {pruned} old backups",
             to_text(&backup)

@@ -33,7 +33,8 @@ pub(super) fn report_crashes(
     place: &HostPlace,
     clean_up: impl FnOnce() + Send + 'static,
 ) -> Result<(), Failure> {
-    let (output, folder) = (context.output, place.folder());
+    let output = context.output;
+    let folder = place.folder();
     let report = move |problem| {
         clean_up();
         let failure = Failure::failed(format!("{}: {problem}", folder.display()));
