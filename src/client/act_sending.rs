@@ -18,7 +18,8 @@ impl Client {
         body: RequestBody,
         deadline: Instant,
     ) -> Result<Response, ClientError> {
-        let (mut attempts, is_waiting) = (Attempts::new(act.timing()), || act.sender.is_waiting());
+        let mut attempts = Attempts::new(act.timing());
+        let is_waiting = || act.sender.is_waiting();
         let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
         if !wait.is_zero() {
             let barrier = Barrier::HERE.after(REPORT_WAIT).for_request_of(act.acted_at.elapsed());
@@ -29,7 +30,8 @@ impl Client {
             let sent = Instant::now();
             let mut terms = attempts.terms(self.time(), act.acted_at.elapsed(), is_waiting);
             terms.acted_at = terms.acted_at.map(|at| at.max(act.previous));
-            (terms.follows, terms.is_keyed) = (act.follows, body.write_id().is_some_and(|id| act.has_made(id)));
+            terms.follows = act.follows;
+            terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
             terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);
             let result = self.exchange(body.clone(), Some(terms), deadline).await;
             if let Err(ClientError::Refused(error)) = &result

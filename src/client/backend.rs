@@ -38,7 +38,8 @@ impl MemoryBackend {
 
     /// Returns the connection and its pipe for requests; `None` if the engine has stopped.
     pub(super) async fn connect(&self, key: Option<PublicKey>) -> Option<(Transport, DuplexStream)> {
-        let ((ours, requests), (opener, streams)) = (tokio::io::duplex(PIPE_BYTES), mpsc::channel(BACKLOG));
+        let (ours, requests) = tokio::io::duplex(PIPE_BYTES);
+        let (opener, streams) = mpsc::channel(BACKLOG);
         self.connections.send(MemoryConnection { key, requests, streams }).await.ok()?;
         Some((Transport::Memory(opener), ours))
     }

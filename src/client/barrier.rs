@@ -121,7 +121,9 @@ impl Client {
     /// Waits at a barrier, and returns whose writes have arrived.
     #[doc(hidden)]
     pub async fn wait_at(&self, barrier: Barrier) -> Result<Reached, ClientError> {
-        let (process, deadline, mut goals) = (self.as_itself(), Instant::now() + WAIT_MAX, BTreeMap::new());
+        let process = self.as_itself();
+        let deadline = Instant::now() + WAIT_MAX;
+        let mut goals = BTreeMap::new();
         let mut hosts = process.status().await?.hosts;
         if let [only] = &hosts[..] {
             return Ok(Reached { hosts: [only.name].into(), ..Reached::default() });

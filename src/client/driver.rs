@@ -157,7 +157,8 @@ impl Driver {
         tokio::pin!(timer);
         let mut reads = tokio::time::interval_at(self.start + READ_SERVERS_EVERY, READ_SERVERS_EVERY);
         reads.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut commands, mut events) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
+        let mut events = Vec::new();
         self.input(Input::Start, None);
         loop {
             self.publish_state();
@@ -415,7 +416,8 @@ impl Driver {
         else {
             return self.input(Input::FeedBroken { feed, stream }, None);
         };
-        let (link, inboxes) = (link.clone(), inboxes.clone());
+        let link = link.clone();
+        let inboxes = inboxes.clone();
         // Only a gateway subscribes on behalf of others.
         if matches!(frame, ClientFrame::Subscribe { key: Some(_), .. })
             && let Transport::Quic(link) = &link

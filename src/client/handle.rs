@@ -72,8 +72,9 @@ impl Client {
         let shared = Arc::new(Shared::new(options.token.clone()));
         let cancel = CancellationToken::new();
         let (commands, tasks) = driver::start(options, Arc::clone(&shared), cancel.clone())?;
-        let (permits, next_id, _stop) =
-            (Arc::new(Semaphore::new(CALLS_MAX)), AtomicU64::new(0), cancel.clone().drop_guard());
+        let permits = Arc::new(Semaphore::new(CALLS_MAX));
+        let next_id = AtomicU64::new(0);
+        let _stop = cancel.clone().drop_guard();
         let checkpoints = Arc::new(Semaphore::new(limits::INBOX_CHECKPOINTS_MAX));
         let session = Handle {
             commands,

@@ -102,7 +102,8 @@ impl Client {
 
     /// The names of all users, of the accounts that the caller follows, or of its followers; sorted case-insensitively.
     pub async fn list(&self, part: ListPart) -> Result<Vec<String>, ClientError> {
-        let (mut all, mut after) = (Vec::new(), String::new());
+        let mut all = Vec::new();
+        let mut after = String::new();
         loop {
             let take = |answer| if let Answer::Names { names, next } = answer { Some((names, next)) } else { None };
             let (names, next) = self.ask(Question::List { part, after }, take).await?;

@@ -474,7 +474,8 @@ impl Session {
     }
 
     fn on_refusal(&mut self, id: ConnId, key: CallKey, process: ProcessId, refusal: Refusal) {
-        let (at, host) = (self.cx.at, self.cx.host(id));
+        let at = self.cx.at;
+        let host = self.cx.host(id);
         let is_for_server = self.calls.ask(key).is_some_and(|ask| Route::of(&ask.body) == Route::Server);
         self.calls.note_refusal(key, &refusal);
         match refusal.code.advice() {

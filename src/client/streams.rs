@@ -128,7 +128,8 @@ pub(super) struct Following {
 impl Following {
     /// Opens the stream, sends the subscription, and reads until the stream ends or the feed is dropped.
     pub(super) async fn run(self, frame: ClientFrame) {
-        let (feed, stream) = (self.feed, self.stream);
+        let feed = self.feed;
+        let stream = self.stream;
         let follow = async {
             if self.read(frame).await == End::ReaderIsBehind {
                 // Do not resubscribe until the reader has emptied the channel or dropped it.

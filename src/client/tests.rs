@@ -128,8 +128,11 @@ impl Server {
         let id = name.parse().unwrap();
         let server_addr = ServerAddr { id, addr: endpoint.local_addr().unwrap(), key: endpoint.public_key() };
         let stop = CancellationToken::new();
-        let (accepting, world) = (endpoint.clone(), Arc::clone(world));
-        let (ends, inner, tracker) = (stop.clone(), stop.clone(), tasks.clone());
+        let accepting = endpoint.clone();
+        let world = Arc::clone(world);
+        let ends = stop.clone();
+        let inner = stop.clone();
+        let tracker = tasks.clone();
         tasks.spawn(ends.run_until_cancelled_owned(async move {
             while let Some(link) = accepting.accept().await {
                 let stop = inner.clone();
@@ -156,7 +159,8 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
     while let Ok((send, receive)) = link.accept_bi().await {
         let (frames, writer) = FrameWriter::new(send, 4_096);
         tasks.spawn(writer.run());
-        let (world, mut reader) = (Arc::clone(&world), FrameReader::new(receive));
+        let world = Arc::clone(&world);
+        let mut reader = FrameReader::new(receive);
         streams.spawn(async move {
             while let Ok(Some(frame)) = reader.read::<ClientFrame>().await {
                 let reply = match frame {
@@ -220,7 +224,8 @@ fn options(servers: &[&Server]) -> ClientOptions {
 
 #[tokio::test]
 async fn a_client_writes_and_pages_through_long_results() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(1_234, Ordering::Relaxed);
@@ -248,7 +253,8 @@ async fn a_client_writes_and_pages_through_long_results() {
 
 #[tokio::test]
 async fn the_timeout_applies_to_each_page_of_a_long_list() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(50, Ordering::Relaxed);
@@ -264,7 +270,8 @@ async fn next_seq(feed: &mut Feed) -> Seq {
 
 /// Checks that concurrent writes and a feed survive a failover. `fail` takes down the first server.
 async fn fail_over(standby: Standby, fail: fn(&Server)) {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let first = Server::start("A", &world, &tasks);
     let second = Server::start("B", &world, &tasks);
     assign(&world, &first, &[&first, &second], 1);
@@ -312,7 +319,8 @@ async fn a_server_that_hangs_is_replaced_and_nothing_is_lost() {
 #[tokio::test]
 async fn unread_feeds_do_not_block_other_feeds() {
     const POSTS: u64 = 300;
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     world.posts.store(POSTS, Ordering::Relaxed);
@@ -333,8 +341,10 @@ async fn unread_feeds_do_not_block_other_feeds() {
 /// A gateway abandons a call whenever an HTTP client hangs up. During an outage that can happen thousands of times.
 #[tokio::test]
 async fn abandoned_calls_do_not_block_other_calls() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
-    let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
+    let first = Server::start("A", &world, &tasks);
+    let second = Server::start("B", &world, &tasks);
     assign(&world, &first, &[&first, &second], 1);
     let client = Client::connect(options(&[&first, &second]).timeout(TIMEOUT * 2)).await.unwrap();
     client.post("hello").await.unwrap();
@@ -353,12 +363,16 @@ async fn abandoned_calls_do_not_block_other_calls() {
 
 #[tokio::test]
 async fn a_feed_resumes_after_all_server_keys_are_replaced() {
-    let (world, tasks, folder) = (Arc::new(World::default()), Tracker::new(), tempfile::tempdir().unwrap());
-    let (first, second) = (Server::start("A", &world, &tasks), Server::start("B", &world, &tasks));
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
+    let folder = tempfile::tempdir().unwrap();
+    let first = Server::start("A", &world, &tasks);
+    let second = Server::start("B", &world, &tasks);
     let process = |server: &Server| {
         format!("[[host.process]]\nid = \"{}\"\nrole = \"worker\"\naddr = \"{}\"\n", server.id, server.addr.addr)
     };
-    let (file, certs) = (folder.path().join("t.toml"), folder.path().join("certs"));
+    let file = folder.path().join("t.toml");
+    let certs = folder.path().join("certs");
     let text = "cluster = \"c\"\ncerts = \"certs\"\n[[host]]\nname = \"h\"\n".to_owned();
     std::fs::write(&file, text + &process(&first) + &process(&second)).unwrap();
     gaggle_net::certs::publish(&certs, first.id, &first.addr.key).unwrap();
@@ -380,12 +394,14 @@ async fn a_feed_resumes_after_all_server_keys_are_replaced() {
 
 #[tokio::test]
 async fn a_client_whose_clock_is_behind_uses_the_hosts_clock() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     let client = Client::connect(options(&[&server])).await.unwrap();
     let own = client.time();
-    let (year, minute) = (365 * micros(DAY), 60 * 1_000_000);
+    let year = 365 * micros(DAY);
+    let minute = 60 * 1_000_000;
     for (host, now) in [(own.0 + year, own.0 + year), (own.0 - year, own.0)] {
         world.clock.store(host, Ordering::Relaxed);
         client.list(ListPart::Users).await.unwrap();
@@ -401,7 +417,8 @@ async fn a_client_whose_clock_is_behind_uses_the_hosts_clock() {
 /// key is no longer registered.
 #[tokio::test]
 async fn revoking_the_clients_own_key_succeeds_if_the_first_response_is_lost() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     assign(&world, &server, &[&server], 1);
     let client = Client::connect(options(&[&server])).await.unwrap();
@@ -411,7 +428,8 @@ async fn revoking_the_clients_own_key_succeeds_if_the_first_response_is_lost() {
 
 #[tokio::test]
 async fn connecting_to_a_stopped_server_reports_unreachable() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     let options = options(&[&server]).timeout(Duration::from_millis(300));
     server.end();
@@ -421,7 +439,8 @@ async fn connecting_to_a_stopped_server_reports_unreachable() {
 
 #[tokio::test]
 async fn a_server_with_the_wrong_key_causes_an_identity_error() {
-    let (world, tasks) = (Arc::new(World::default()), Tracker::new());
+    let world = Arc::new(World::default());
+    let tasks = Tracker::new();
     let server = Server::start("A", &world, &tasks);
     let key = Identity::generate().unwrap().public_key();
     let options = ClientOptions::new([ServerAddr { key, ..server.addr }]).timeout(Duration::from_millis(500));

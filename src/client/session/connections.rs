@@ -350,7 +350,8 @@ impl Connections {
         };
         // Halve the old value instead of replacing it: the probe's response arrives right after the late response.
         conn.last_silence = silence.max(conn.lag(at) / 2);
-        (conn.heard, conn.waiting_from) = (at, at);
+        conn.heard = at;
+        conn.waiting_from = at;
         self.changed |= conn.trust != Trust::Trusted;
         conn.trust = Trust::Trusted;
     }

@@ -154,7 +154,8 @@ impl Feeds {
         self.waiting.retain(|key| {
             let Some(feed) = self.all.get_mut(key) else { return false };
             let StreamRequest { key: asker, kind, scope } = feed.list.clone();
-            let (token, since) = (token.clone(), feed.cursor.clone());
+            let token = token.clone();
+            let since = feed.cursor.clone();
             let frame = if scope == Scope::All && cx.connections.is_tagged(conn) {
                 ClientFrame::Subscribe { key: asker, kind, token, since }
             } else {

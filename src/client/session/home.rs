@@ -50,7 +50,8 @@ enum Check {
 
 impl Home {
     pub(super) fn new(host: Option<HostId>) -> Self {
-        let (check, probe) = (Check::Unplanned, Probe::Unsent);
+        let check = Check::Unplanned;
+        let probe = Probe::Unsent;
         Self { host, interval: INTERVAL_MIN, proven_at: Instant::default(), check, conn: None, probe }
     }
 
@@ -95,7 +96,8 @@ impl Home {
     /// Connects to the preferred host and probes it, while `present` serves well.
     pub(super) fn settle(&mut self, cx: &mut Context, present: HostId, token: &SessionToken) {
         let Some(host) = self.host.filter(|host| *host != present) else {
-            (self.check, self.conn) = (Check::Unplanned, None);
+            self.check = Check::Unplanned;
+            self.conn = None;
             return;
         };
         if cx.at >= self.proven_at {
@@ -105,7 +107,8 @@ impl Home {
         let primary = cx.cluster.primary_of(host).filter(|_| is_ready);
         self.conn.take_if(|conn| cx.process(*conn) != primary);
         if self.check == Check::Due {
-            (self.conn, self.probe) = (primary.and_then(|primary| cx.connect(primary)), Probe::Unsent);
+            self.conn = primary.and_then(|primary| cx.connect(primary));
+            self.probe = Probe::Unsent;
         }
         if self.next_timeout().is_none() {
             self.check = Check::At(cx.at + self.interval);
@@ -118,7 +121,8 @@ impl Home {
 
     /// The session has moved to its [target](Self::target).
     pub(super) fn on_returned(&mut self, now: Instant) {
-        (self.check, self.conn) = (Check::Unplanned, None);
+        self.check = Check::Unplanned;
+        self.conn = None;
         self.interval = (self.interval * 2).min(INTERVAL_MAX);
         self.proven_at = now + INTERVAL_MAX * 2;
     }

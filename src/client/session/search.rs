@@ -72,7 +72,8 @@ pub(super) struct Search {
 impl Search {
     /// A search among all servers that starts at once. It takes over the attempts in `asked` from an earlier search.
     pub(super) fn everybody(asked: BTreeSet<ConnId>) -> Self {
-        let (stage, queue) = (Stage::Fresh, VecDeque::new());
+        let stage = Stage::Fresh;
+        let queue = VecDeque::new();
         Self { scope: Scope::Everybody, stage, queue, asked, next_at: Instant::default(), rounds: 0 }
     }
 

@@ -109,7 +109,8 @@ impl Seen {
                 body.action(),
                 Some(Action::CheckpointInbox(_) | Action::AdvanceBulk(_) | Action::EndFollows(..))
             );
-        let (key, id) = (*key, body.write_id().filter(|_| is_repeatable));
+        let key = *key;
+        let id = body.write_id().filter(|_| is_repeatable);
         let Some((id, written)) = id.zip(response.written()) else { return };
         self.doubtful.retain(|doubtful| (doubtful.key, &doubtful.id) != (key, id));
         if written.copies >= COPIES_SAFE {
@@ -127,7 +128,8 @@ impl Seen {
         if self.doubtful.len() == DOUBTFUL_MAX {
             self.doubtful.pop_front();
         }
-        let (entry, user) = (written.accepted.entry, written.accepted.user);
+        let entry = written.accepted.entry;
+        let user = written.accepted.user;
         let mut body = body.clone();
         if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } = &mut body {
             *ack = Some(written.ack);
@@ -139,7 +141,8 @@ impl Seen {
         }
         // It was acknowledged, so it must be stored however late it is.
         let terms = terms.map(|mut terms| {
-            (terms.not_after, terms.attempt) = (None, Attempt::Recovery);
+            terms.not_after = None;
+            terms.attempt = Attempt::Recovery;
             terms
         });
         self.doubtful.push_back(Doubtful { key, id: id.clone(), body, terms, entry, user });

@@ -141,7 +141,8 @@ impl Server {
     }
 
     fn switch_to(&mut self, cx: &mut Context, id: ConnId) -> Option<ConnId> {
-        let (process, host) = (cx.process(id)?, cx.host(id)?);
+        let process = cx.process(id)?;
+        let host = cx.host(id)?;
         let left = self.current.replace(id).filter(|left| *left != id);
         let waits = self.keep_standby == Standby::Next && !self.standby_after.is_zero();
         self.former_standby = None;

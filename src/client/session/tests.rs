@@ -361,7 +361,8 @@ fn the_session_follows_a_pushed_assignment() {
 /// An assignment from a director that cannot reach h3, so that only h4 serves.
 fn cut_off() -> Assignment {
     let mut view = assignment(("W5", 1));
-    (view.hosts[0].serving, view.hosts[0].ready) = (None, false);
+    view.hosts[0].serving = None;
+    view.hosts[0].ready = false;
     view
 }
 

@@ -75,7 +75,8 @@ impl Client {
     pub async fn open_inbox(&self) -> Result<Option<InboxState>, ClientError> {
         let state = self.read(reads::notifications::inbox()).await?;
         let Some(mut state) = state.filter(|state| state.needs_checkpoint) else { return Ok(state) };
-        let (client, stable) = (self.clone().acting(None), state.stable);
+        let client = self.clone().acting(None);
+        let stable = state.stable;
         let checkpoint = async {
             let permit = Arc::clone(&self.session.checkpoints).acquire_owned().await;
             // The task continues when the read stops waiting.

@@ -187,12 +187,14 @@ fn is_dispensable(step: &Step, error: &Refusal) -> bool {
 }
 
 async fn send_steps(client: &Client, plan: &mut Plan, ack: Option<AckLevel>) -> Result<Option<Written>, ClientError> {
-    let (mut all, mut stored) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut stored = Vec::new();
     for step in &plan.steps {
         if !with_facts(client, |facts| plan.applies(facts, step)).await? {
             continue;
         }
-        let (is_first, seen) = (step.id == plan.id, client.token().vector);
+        let is_first = step.id == plan.id;
+        let seen = client.token().vector;
         match client.write(step.op.clone()).id(step.id.clone()).ack(ack).await {
             Ok(written) => {
                 // What an earlier use of the id has stored is not withdrawn.

@@ -93,7 +93,8 @@ impl TimelineRequest {
 
     /// Reads in as many responses as it takes: back from the newest post, or on from the cursor.
     async fn read(mut self) -> Result<TimelinePage, ClientError> {
-        let (mut pages, mut newest) = (Vec::new(), None);
+        let mut pages = Vec::new();
+        let mut newest = None;
         let mut before = match self.before {
             Some(time) => first_of(self.client.calendar().await?.timestamp(time)),
             None => None,
@@ -110,8 +111,8 @@ impl TimelineRequest {
                 body.limit = limits::TIMELINE_POSTS_MAX;
             }
             let (mut posts, mut more, cursor) = self.client.posts(body).await?;
-            let (first, last) =
-                (posts.first().map(|post| post.timestamp), posts.last().map(|post| post.cursor.clone()));
+            let first = posts.first().map(|post| post.timestamp);
+            let last = posts.last().map(|post| post.cursor.clone());
             let is_early = |post: &PostView| self.not_before.is_some_and(|time| post.listed_at() < time);
             // Before a post that is too early come only earlier ones.
             more &= self.since.is_some() || !posts.first().is_some_and(is_early);
@@ -209,7 +210,8 @@ impl Client {
         }
         // A search that scans far returns what it has found so far, and apps take a short page for the last one.
         let mut page = Vec::new();
-        (query.after, query.limit) = (None, limit.min(limits::ANSWER_POSTS_MAX));
+        query.after = None;
+        query.limit = limit.min(limits::ANSWER_POSTS_MAX);
         loop {
             let (older, more, _) = self.posts(query.clone()).await?;
             query.before = older.first().map(|post| post.timestamp);
@@ -306,7 +308,8 @@ impl Client {
         query: impl Fn(Option<Timestamp>, u32) -> Query,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
         let deadline = self.deadline();
-        let (mut all, mut first) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut first = None;
         loop {
             let take = |response| {
                 if let QueryResponse::Notifications { found, cursor, next, .. } = response {
@@ -335,7 +338,8 @@ impl Client {
     /// Up to `limit` conversations whose last message is before a timestamp, the most recent first. One call returns at most
     /// [`limits::ANSWER_NOTIFICATIONS_MAX`].
     pub async fn conversations(&self, mut before: Option<Hlc>, limit: u32) -> Result<Vec<Conversation>, ClientError> {
-        let (deadline, mut limit) = (self.deadline(), limit.min(limits::ANSWER_NOTIFICATIONS_MAX));
+        let deadline = self.deadline();
+        let mut limit = limit.min(limits::ANSWER_NOTIFICATIONS_MAX);
         let mut all = Vec::new();
         loop {
             let (found, next) =

@@ -10,7 +10,8 @@ impl Client {
     /// All the caller's records in a collection, by ascending key. A server that cannot list records has none.
     #[doc(hidden)]
     pub async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
-        let (mut all, mut after) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut after = None;
         loop {
             let (found, next) = match self.read(reads::records::page(collection, after)).await {
                 Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && all.is_empty() => {

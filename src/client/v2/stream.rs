@@ -33,7 +33,8 @@ impl Client {
     pub async fn subscribe(&self, kind: StreamKind, since: VersionVector) -> Stream {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         let stop = CancellationToken::new();
-        let (feed, list) = (FeedKey(self.next_id()), StreamRequest { key: self.key(), kind, scope: self.scope });
+        let feed = FeedKey(self.next_id());
+        let list = StreamRequest { key: self.key(), kind, scope: self.scope };
         let command = DriverMessage::Follow { feed, list, since: since.clone(), batches: sender, stop: stop.clone() };
         // If the driver has ended, this drops the sender, and the stream ends at once.
         let _ = self.session.commands.send(command).await;

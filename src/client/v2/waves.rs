@@ -23,7 +23,8 @@ impl Client {
         if case.state == State::Suspended {
             return Ok(case.suspensions.clone());
         }
-        let (id, senders) = (key_of(self.new_request_id().as_str()), self.read(reads::waves::senders(case.id)).await?);
+        let id = key_of(self.new_request_id().as_str());
+        let senders = self.read(reads::waves::senders(case.id)).await?;
         let order =
             BulkOrder { measure: Measure::Suspend, by, text: REASON.to_owned(), subject: Some(subject(case.id)) };
         self.start_bulk(id, order, &senders).await?;

@@ -137,7 +137,8 @@ fn a_director_on_the_servers_host_is_replaced_by_one_elsewhere() {
     rig.ms += 150;
     rig.due();
     let mut down = assignment(("W5", 1));
-    (down.hosts[0].serving, down.hosts[0].ready) = (None, false);
+    down.hosts[0].serving = None;
+    down.hosts[0].ready = false;
     let out = rig.frame(3, ServerFrame::Assigned(down));
     assert!(out.contains(&ask(3, 2, SessionToken::default(), post_body("a"))), "{out:?}");
 }

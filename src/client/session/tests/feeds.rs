@@ -10,7 +10,9 @@ fn events(items: Vec<FeedItem>) -> Vec<crate::v2::StreamEvent> {
 
 #[test]
 fn a_feed_that_waits_for_capacity_causes_one_notice() {
-    let (mut rig, feed, mut emitted) = (Rig::served(|_| {}), FeedKey(9), Vec::new());
+    let mut rig = Rig::served(|_| {});
+    let feed = FeedKey(9);
+    let mut emitted = Vec::new();
     rig.input(want(feed, vector("h3", 1)));
     for stream in 1..=5 {
         let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, "too many"));
@@ -24,7 +26,8 @@ fn a_feed_that_waits_for_capacity_causes_one_notice() {
 #[test]
 fn a_feed_resumes_at_its_cursor_without_duplicates() {
     let mut rig = Rig::served(|_| {});
-    let (feed, since) = (FeedKey(9), vector("h3", 1));
+    let feed = FeedKey(9);
+    let since = vector("h3", 1);
     let out = rig.input(want(feed, since.clone()));
     assert_eq!(out, [follow(2, 9, 1, SessionToken::default(), since)]);
     let frame = items(vec![shown("h3", 2, "p"), shown("h3", 3, "q")], vector("h3", 4));
@@ -70,7 +73,8 @@ fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
     let feed = FeedKey(9);
     rig.input(want(feed, vector("h3", 1)));
     let gone = |seq| {
-        let (post, cursor) = (shown("h3", 2, "p").post_id(), vector("h3", seq));
+        let post = shown("h3", 2, "p").post_id();
+        let cursor = vector("h3", seq);
         vec![FeedItem::Deleted { post, made: Hlc(2), cursor }]
     };
     // The same server sends a second delete only if operators have restored the post meanwhile.
@@ -114,7 +118,8 @@ fn an_action_that_is_repeated_much_later_notifies_again() {
 #[test]
 fn each_version_of_a_post_is_delivered_once() {
     let mut rig = Rig::served(|_| {});
-    let (feed, cursor) = (FeedKey(9), vector("h3", 5));
+    let feed = FeedKey(9);
+    let cursor = vector("h3", 5);
     rig.input(want(feed, vector("h3", 1)));
     let edited = |at| {
         let mut post = shown("h3", 2, "p");
@@ -122,7 +127,8 @@ fn each_version_of_a_post_is_delivered_once() {
         post
     };
     let [post, same, later] = [FeedItem::Post(edited(4)), FeedItem::Edited(edited(4)), FeedItem::Edited(edited(5))];
-    let (items, token) = (vec![post.clone(), same, later.clone(), later.clone()], SessionToken::default());
+    let items = vec![post.clone(), same, later.clone(), later.clone()];
+    let token = SessionToken::default();
     let frame = FeedFrame::Items { items, cursor: cursor.clone(), token };
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     assert_eq!(out, [Output::FeedItems { feed, items: events(vec![post, later]), cursor }]);
@@ -135,7 +141,8 @@ fn many_feeds_reopen_in_batches() {
     (0..70).for_each(|feed| assert_eq!(opened(&rig.input(want(FeedKey(feed), vector("h3", 1)))), 1));
     rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
     rig.input(Input::Connected { conn: ConnId(3) });
-    let (start, mut batches) = (rig.ms, vec![opened(&rig.hello(3, "W6"))]);
+    let start = rig.ms;
+    let mut batches = vec![opened(&rig.hello(3, "W6"))];
     while batches.len() < 3 {
         batches.extend(Some(opened(&rig.due())).filter(|count| *count > 0));
     }

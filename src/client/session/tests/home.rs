@@ -80,7 +80,8 @@ fn a_session_stays_away_while_its_host_lacks_what_it_has_seen() {
 
 #[test]
 fn a_host_that_keeps_failing_is_tried_less_often() {
-    let (mut rig, mut waits) = (away(), Vec::new());
+    let mut rig = away();
+    let mut waits = Vec::new();
     for conn in (3..).step_by(2).take(8) {
         let left = rig.ms;
         rig.frame(1, ServerFrame::Assigned(all_ready()));

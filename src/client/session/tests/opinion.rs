@@ -33,7 +33,8 @@ fn no_call_passes_one_that_waits_for_a_second_opinion() {
 
 fn alone() -> Assignment {
     let mut view = assignment(("W5", 1));
-    (view.hosts[1].serving, view.hosts[1].ready) = (None, false);
+    view.hosts[1].serving = None;
+    view.hosts[1].ready = false;
     view
 }
 

@@ -20,7 +20,8 @@ fn a_write_is_not_repeated_once_a_later_one_has_shown_that_it_has_copies() {
 #[test]
 fn a_post_is_not_repeated_after_a_feed_reports_its_deletion() {
     for (author, repeated) in [(0, 0), (1, 1)] {
-        let (mut rig, feed) = (Rig::served(|config| config.via = Some(host("h3"))), FeedKey(9));
+        let mut rig = Rig::served(|config| config.via = Some(host("h3")));
+        let feed = FeedKey(9);
         rig.call(1, post_body("a"));
         rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
         rig.input(want(feed, vector("h3", 7)));
