@@ -241,7 +241,8 @@ mod tests {
 
     #[test]
     fn damaged_stores_do_not_fill_the_disk() {
-        let (store, peers) = (store(Condition::Unreadable), [peer(1_000)]);
+        let store = store(Condition::Unreadable);
+        let peers = [peer(1_000)];
         assert_eq!(missing(&DamagedStore { free_bytes: 1 << 30, ..store.clone() }, &peers), Err(Obstacle::NoSpace));
         assert_eq!(missing(&DamagedStore { earlier: 3, ..store }, &peers), Err(Obstacle::TooOften(3)));
     }

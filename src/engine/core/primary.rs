@@ -126,7 +126,9 @@ pub(crate) struct Primary {
 impl Primary {
     /// Creates the primary for the epoch in `store_state`.
     pub(crate) fn new(now: Now, settings: PrimarySettings, store_state: StoreState) -> Self {
-        let (place, epoch, vector) = (settings.place(), store_state.epoch, store_state.vector.clone());
+        let place = settings.place();
+        let epoch = store_state.epoch;
+        let vector = store_state.vector.clone();
         let mut primary = Self {
             writer: WriteSequencer::new(epoch),
             progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
@@ -490,7 +492,9 @@ impl Primary {
         is_up: impl Fn(HostId) -> bool,
         out: &mut Outputs,
     ) -> Option<ClientRequest> {
-        let (client, number, seen) = (request.client, request.request.number, &request.request.token);
+        let client = request.client;
+        let number = request.request.number;
+        let seen = &request.request.token;
         match self.progress.availability(&seen.vector, is_up) {
             Availability::Here => return Some(request),
             Availability::Elsewhere => {
@@ -558,7 +562,8 @@ impl Primary {
     pub(crate) fn hand_back(&mut self, refusal: &Refusal, out: &mut Outputs) {
         self.receiver.close_all(out);
         self.feeds.end_all(refusal, out);
-        let (at_store, pending) = (std::mem::take(&mut self.at_store), std::mem::take(&mut self.pending));
+        let at_store = std::mem::take(&mut self.at_store);
+        let pending = std::mem::take(&mut self.pending);
         self.writers = Counts::default();
         let waiting = self.waiting.take_all();
         // The token makes the next primary wait for an act's entry, so that it does not store the act a second time.

@@ -49,19 +49,23 @@ struct Registry {
 
 static REGISTRY: Registry = {
     let mut registry = Registry { by_number: [&FEATURES[0][0]; 256], blocking: [None; 4] };
-    let (mut is_declared, mut declared, mut blocking) = ([false; 256], 0, 0);
+    let mut is_declared = [false; 256];
+    let mut declared = 0;
+    let mut blocking = 0;
     let mut features = FEATURES;
     while let [feature, others @ ..] = features {
         let mut remaining = *feature;
         while let [declaration, rest @ ..] = remaining {
             let number = declaration.collection as usize;
             assert!(!is_declared[number], "a collection is declared twice");
-            (registry.by_number[number], is_declared[number]) = (declaration, true);
+            registry.by_number[number] = declaration;
+            is_declared[number] = true;
             if declaration.blocks.is_some() {
                 registry.blocking[blocking] = Some(declaration);
                 blocking += 1;
             }
-            (remaining, declared) = (rest, declared + 1);
+            remaining = rest;
+            declared += 1;
         }
         features = others;
     }

@@ -268,7 +268,8 @@ fn one_profile(viewer: &Viewer<'_>, name: Option<&str>) -> Result<QueryResponse,
 
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.
 fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
-    let (read, mut seen) = (|user| profile::cached(view, user, None), BTreeSet::new());
+    let read = |user| profile::cached(view, user, None);
+    let mut seen = BTreeSet::new();
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
     QueryResponse::new_profiles(users.filter(|user| seen.insert(*user)).filter_map(read).collect(), None)
 }

@@ -63,7 +63,8 @@ impl Rewrite<'_> {
 
 /// The operator's lines below the marker.
 fn typed_below(below: &str, is_generated: impl Fn(&str) -> bool) -> String {
-    let (mut typed, mut is_in_host) = (String::new(), true);
+    let mut typed = String::new();
+    let mut is_in_host = true;
     for line in below.lines() {
         let code = line.trim();
         if code.starts_with('[') {

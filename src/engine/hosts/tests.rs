@@ -74,7 +74,9 @@ proptest! {
 
 #[test]
 fn a_token_that_is_used_on_both_sides_of_a_partition_admits_one_machine() {
-    let (first, left, right) = (member(0, 0, 1), member(1, 1, 2), member(2, 1, 3));
+    let first = member(0, 0, 1);
+    let left = member(1, 1, 2);
+    let right = member(2, 1, 3);
     let before = Roster::new([first.clone()], []);
     assert_eq!((enrol(&before, 1, &left, 0), enrol(&before, 1, &right, 0)), (Ok(()), Ok(())));
     let healed = Roster::new([right.clone(), first.clone(), left.clone()], []);
@@ -90,7 +92,8 @@ fn a_token_that_is_used_on_both_sides_of_a_partition_admits_one_machine() {
 
 #[test]
 fn no_machine_is_added_once_tokens_have_space_for_only_the_present_hosts() {
-    let (old, new) = (member(0, 0, 1), member(1, 1, 2));
+    let old = member(0, 0, 1);
+    let new = member(1, 1, 2);
     let roster = Roster::new([old.clone()], []);
     let is_admitted = |member, origins| check_origins(&roster, member, origins).is_ok();
     assert_eq!([is_admitted(&new, 967), is_admitted(&new, 968), is_admitted(&old, 968)], [true, false, true]);
@@ -98,7 +101,8 @@ fn no_machine_is_added_once_tokens_have_space_for_only_the_present_hosts() {
 
 #[test]
 fn a_token_works_once_for_its_host_until_it_expires() {
-    let (empty, new) = (Roster::new([member(0, 0, 1)], []), member(1, 1, 2));
+    let empty = Roster::new([member(0, 0, 1)], []);
+    let new = member(1, 1, 2);
     let used = merged([&empty, &Roster::new([new.clone()], [])]);
     let fails = |roster: &Roster, token, member: &Member, now, reason: &str| {
         let error = enrol(roster, token, member, now).unwrap_err();
@@ -156,7 +160,8 @@ fn a_rewrite_follows_a_relocation_and_keeps_what_was_typed_below_the_marker() {
         let machine = members[1].machine.moved_to(address);
         roster.relocations.insert(super::Relocation { id: members[1].id(), stamp, machine });
     }
-    let (members, overrides) = (&roster.membership(founder()).members, &[].into());
+    let members = &roster.membership(founder()).members;
+    let overrides = &[].into();
     let rewrite = super::Rewrite { host: members[0].name, members, overrides, roster: &roster, previous: "" };
     let new = rewrite.apply(&text).unwrap();
     let hosts = render("this_host = \"h0\"\ncluster = \"c\"\n", members).unwrap();

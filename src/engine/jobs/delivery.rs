@@ -249,7 +249,8 @@ impl Deliveries {
     /// Continues from the stored status of the servers.
     pub fn new(now: Wall, statuses: impl IntoIterator<Item = ServerStatus>) -> Self {
         let server = |status: ServerStatus| {
-            let (id, failures) = (ServerId::of(&status.origin), u32::from(status.failing_since.is_some()));
+            let id = ServerId::of(&status.origin);
+            let failures = u32::from(status.failing_since.is_some());
             (id, Server { failures, stored: Some((now, status.clone())), status, ..Server::default() })
         };
         let (items, ready, sending, unstored) = Default::default();
@@ -264,7 +265,8 @@ impl Deliveries {
     /// Updates a server's place in `ready`.
     fn schedule(&mut self, id: ServerId, next: Option<Wall>) {
         let Some(server) = self.servers.get_mut(&id) else { return };
-        let (ready, next) = (&mut self.ready[server.class()], next.filter(|_| server.sending.is_none()));
+        let ready = &mut self.ready[server.class()];
+        let next = next.filter(|_| server.sending.is_none());
         if let Some(at) = std::mem::replace(&mut server.ready_at, next) {
             ready.remove(&(at, id));
         }
@@ -309,7 +311,8 @@ impl Deliveries {
     /// Ends the pauses of a server's queue. If it fails again, they start short.
     pub fn retry(&mut self, now: Wall, id: ServerId) {
         let Some(server) = self.servers.get_mut(&id) else { return };
-        (server.failures, server.not_before) = (server.failures.min(1), now);
+        server.failures = server.failures.min(1);
+        server.not_before = now;
         server.rejected.clear();
         let next = server.next(now).map(|(at, _)| at);
         self.schedule(id, next);
@@ -325,7 +328,8 @@ impl Deliveries {
         self.ready[class].remove(&next);
         let server = self.servers.get_mut(&next.1)?;
         let (_, first) = server.next(now)?;
-        (server.sending, server.ready_at) = (Some(first), None);
+        server.sending = Some(first);
+        server.ready_at = None;
         self.sending[class] += 1;
         Some((next.1, first.1))
     }
@@ -343,7 +347,8 @@ impl Deliveries {
         {
             // Nothing is known of a time without attempts, so an earlier failure does not count towards giving up.
             if server.status.last_error.as_ref().is_some_and(|(at, _)| now > after(*at, PAUSE_LIMIT)) {
-                (server.failures, server.status.failing_since) = (0, None);
+                server.failures = 0;
+                server.status.failing_since = None;
             }
             server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
         }
@@ -354,16 +359,18 @@ impl Deliveries {
             Attempt::Postponed => (ended, server.not_before) = (Vec::new(), after(now, Duration::from_secs(1))),
             Attempt::Delivered | Attempt::Refused(_) => {
                 server.not_before = server.not_before.min(now);
-                (server.failures, server.status.failing_since) = (0, None);
+                server.failures = 0;
+                server.status.failing_since = None;
                 server.rejected.remove(&sender);
                 server.status.last_success =
                     server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
             }
             Attempt::Withheld => {
-                (server.failures, server.status.failing_since) = (0, None);
+                server.failures = 0;
+                server.status.failing_since = None;
                 server.rejected.clear();
-                (ended, server.not_before) =
-                    (server.repeats(&self.items), after(now, Duration::from_secs(BACKOFF.max)));
+                ended = server.repeats(&self.items);
+                server.not_before = after(now, Duration::from_secs(BACKOFF.max));
             }
             Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {
                 ended = Self::fail(now, self.measured, server, sent, sender, &attempt, &self.items)

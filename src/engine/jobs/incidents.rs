@@ -94,7 +94,8 @@ impl IncidentTracker {
         let gone = open().filter(|incident| !self.present.contains_key(&incident.key) && !is_unknown(incident));
         track(&mut self.absent, gone.map(|incident| incident.key.clone()), now);
 
-        let (quiet, mut writes) = (self.after.clamp(QUIET_MIN, QUIET_MAX), Vec::new());
+        let quiet = self.after.clamp(QUIET_MIN, QUIET_MAX);
+        let mut writes = Vec::new();
         for incident in open() {
             if self.absent.get(&incident.key).is_some_and(|since| now.since(*since) >= quiet) {
                 writes.push(Incident { stage: Stage::Resolved, updated: wall, ..incident.clone() });
@@ -141,7 +142,9 @@ impl IncidentTracker {
     fn incident(&self, key: &str, lines: &[&str], since: Wall) -> Incident {
         let mut text = lines.join("\n");
         text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
-        let (key, updated, observer) = (key.to_owned(), self.latest.wall, self.host);
+        let key = key.to_owned();
+        let updated = self.latest.wall;
+        let observer = self.host;
         Incident { key, host: None, text, stage: Stage::Opened, since, updated, observer, events: Vec::new() }
     }
 }
@@ -160,12 +163,15 @@ mod tests {
     /// The minute and stage of each message in three days. Two gateways lead in turn, and one restarts every 1,000 minutes.
     fn messages(observe: impl Fn(u64) -> Observation) -> Vec<(u64, Stage)> {
         let start = || IncidentTracker::new("a".parse().unwrap(), Duration::from_secs(300));
-        let (mut gateways, mut stored, mut sent) = ([start(), start()], BTreeMap::new(), Vec::new());
+        let mut gateways = [start(), start()];
+        let mut stored = BTreeMap::new();
+        let mut sent = Vec::new();
         for minute in 0..3 * 1_440 {
             if minute % 1_000 == 0 {
                 gateways[0] = start();
             }
-            let (now, wall) = (Instant::from_micros(minute * MINUTE), Wall(minute * MINUTE));
+            let now = Instant::from_micros(minute * MINUTE);
+            let wall = Wall(minute * MINUTE);
             gateways.iter_mut().for_each(|gateway| gateway.observe(Observation { now, wall, ..observe(minute) }));
             for incident in gateways[usize::from(minute % 20 >= 10)].decide(&stored) {
                 sent.push((minute, incident.stage));

@@ -161,7 +161,8 @@ impl Scheduler {
             (true, true) => PAUSE_IDLE,
             (false, _) => PAUSE_STANDBY,
         };
-        let (next_due, stored) = (page.next_due, self.stored(now, &page, slots));
+        let next_due = page.next_due;
+        let stored = self.stored(now, &page, slots);
         let batch = self.batch(now, page);
         let times = self.starts.values().copied().chain(self.takeover.as_ref().map(|(_, at)| *at)).chain(next_due);
         let waits = times.filter(|at| *at > now).map(|at| Duration::from_micros(at.0 - now.0));
@@ -169,7 +170,8 @@ impl Scheduler {
     }
 
     fn stored(&mut self, now: Wall, page: &JobPage, slots: usize) -> Vec<Job> {
-        let (known, mut started) = (std::mem::take(&mut self.starts), Vec::new());
+        let known = std::mem::take(&mut self.starts);
+        let mut started = Vec::new();
         for job in &page.due {
             let rank = if job.by.is_some() { self.turns.rank_after(job.by) } else { self.turns.rank(page.leader) };
             let id = (job.task.key(), job.due);
@@ -304,7 +306,8 @@ mod tests {
 
     #[test]
     fn a_failing_job_backs_off_and_is_given_up() {
-        let (mut job, mut pauses) = (job(), Vec::new());
+        let mut job = job();
+        let mut pauses = Vec::new();
         while let Some(begun) = begin(job.due, &job, id("A")) {
             let failed = fail(job.due, &begun);
             assert_eq!(begun.due, after(failed.due, RUN_MAX), "a gateway that dies counts as a failure");

@@ -224,9 +224,11 @@ impl World {
     /// The user schedules a post, moves one, or cancels one.
     fn act(&mut self, host: usize) {
         let at = Wall(self.clock(host).0 + SECOND * self.below(30) as u64);
-        let (roll, count) = (self.below(6), self.intents.len());
+        let roll = self.below(6);
+        let count = self.intents.len();
         let Some(index) = count.checked_sub(1 + self.below(3)).filter(|_| roll > 2) else {
-            let (key, post) = (key_of(count.to_string()), NewPost::new(count.to_string().parse().unwrap()));
+            let key = key_of(count.to_string());
+            let post = NewPost::new(count.to_string().parse().unwrap());
             let value = ScheduledPost { at, post, media: Vec::new(), created: None, failure: None };
             self.request(host, KEY, None, set(key, Value::of(&value))).unwrap();
             let (entries, published_for, revoked) = Default::default();
@@ -242,7 +244,8 @@ impl World {
         let key = self.intents[index].key;
         let Some(before) = self.hosts[host].scheduled(key).flatten() else { return };
         let written = records::last(&self.hosts[host].rows, owner(), Collection::ScheduledPost, &RecordKey::Id(key));
-        let (due, created) = (before.at, before.created.or(written.map(|(at, _)| at.hlc)));
+        let due = before.at;
+        let created = before.created.or(written.map(|(at, _)| at.hlc));
         let value = if roll == 5 { Value::Off } else { Value::of(&ScheduledPost { at, created, ..before }) };
         if self.request(host, KEY, None, set(key, value)).is_ok() {
             let is_timely = roll != 5 || self.clock(host) < due;
@@ -258,7 +261,8 @@ impl World {
             return;
         }
         let is_isolated = self.living().iter().filter(|host| self.sides[**host] == self.sides[number]).count() == 1;
-        let (now, host) = (self.clock(number), &mut self.hosts[number]);
+        let now = self.clock(number);
+        let host = &mut self.hosts[number];
         let waits = is_isolated && self.mutant != Some(Mutant::NoWait);
         host.scheduler.on_reach(now, if waits { Reach::Isolated } else { Reach::Majority });
         let page =

@@ -99,7 +99,8 @@ impl Cache {
     /// A cache that grows to about so many bytes.
     #[doc(hidden)]
     pub fn with_bytes(bytes_max: usize) -> Self {
-        let (bytes, bounds) = (bytes_max / 8 * 7, bytes_max / 8 / BOUND_BYTES);
+        let bytes = bytes_max / 8 * 7;
+        let bounds = bytes_max / 8 / BOUND_BYTES;
         Self {
             bytes_max,
             version: RowsVersion(0, 0),
@@ -145,7 +146,8 @@ impl Cache {
         if !self.is_behind(version) {
             return;
         }
-        let (since, mut outdated) = (std::mem::replace(&mut self.version, version), Vec::new());
+        let since = std::mem::replace(&mut self.version, version);
+        let mut outdated = Vec::new();
         if self.lengths.iter().all(BTreeMap::is_empty) {
             return;
         }

@@ -94,7 +94,8 @@ impl<'a, P: Payload> Commit<'a, P> {
         if before.epoch != epoch {
             return Err(Fenced { newest: before.epoch });
         }
-        let (rows, sums) = (Digested::new(rows, P::EXPIRING_TABLE), RunningSums::new(block));
+        let rows = Digested::new(rows, P::EXPIRING_TABLE);
+        let sums = RunningSums::new(block);
         let meta = before.clone();
         Ok(Self {
             rows,
@@ -134,7 +135,8 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Withdraws the entries that were created after a savepoint. Returns the number of rows that it restored.
     pub(crate) fn roll_back(&mut self, Savepoint { meta, sums }: Savepoint) -> usize {
-        (self.meta, self.sums) = (meta, sums);
+        self.meta = meta;
+        self.sums = sums;
         if let Some(made) = &mut self.made {
             made.entries.truncate(to_usize(self.meta.vector.get(made.origin).next().0 - made.from.0));
         }
@@ -254,7 +256,8 @@ impl<'a, P: Payload> Commit<'a, P> {
         }
         let skipped = to_usize(held.0 + 1 - batch.from.0);
         let mut entries = Vec::new();
-        let (mut newest, mut seq) = (Hlc::ZERO, held);
+        let mut newest = Hlc::ZERO;
+        let mut seq = held;
         for bytes in batch.entries.iter().skip(skipped) {
             seq = seq.next();
             let at = EntryId { origin: batch.origin, seq };
@@ -398,7 +401,8 @@ impl<'a, P: Payload> Commit<'a, P> {
     /// Truncates one log. It has no gap, so its entries are deleted unread: reading a damaged one would fail the
     /// commit.
     fn truncate_origin(&mut self, origin: Origin, upto: Seq) {
-        let (cut, held) = (self.meta.cut.get(origin), self.meta.vector.get(origin));
+        let cut = self.meta.cut.get(origin);
+        let held = self.meta.vector.get(origin);
         for seq in cut.0 + 1..=upto.min(held).0 {
             self.rows.delete(Table::Log, &keys::log(EntryId { origin, seq: Seq(seq) }));
         }

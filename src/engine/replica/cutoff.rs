@@ -102,7 +102,9 @@ pub(super) fn last_trim_keeping(id: &RequestId) -> Option<Hlc> {
 
 /// The stored requests that a new cutoff makes void or replaces.
 pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &RequestId) -> Vec<(UserId, RequestId)> {
-    let (owner, bound, mut found) = (scope.owner(), cutoff.uuid(), Vec::new());
+    let owner = scope.owner();
+    let bound = cutoff.uuid();
+    let mut found = Vec::new();
     let is_reached = |id: &RequestId| bound.is_some_and(|bound| reaches(bound, id));
     if !matches!(scope, Scope::Entries(_)) {
         each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));

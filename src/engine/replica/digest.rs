@@ -195,7 +195,8 @@ impl<'a> Digested<'a> {
                 local.next = Some(key.to_vec());
                 return Walk::Stop;
             }
-            (count, local.sum) = (count + 1, local.sum.wrapping_add(row_hash(Table::Topics, key, value)));
+            count += 1;
+            local.sum = local.sum.wrapping_add(row_hash(Table::Topics, key, value));
             Walk::On
         });
         self.put(Table::Meta, LOCAL_SUM, &rows::encode(&local));

@@ -128,6 +128,7 @@ pub fn content<P: Payload>(payload: &P) -> [u8; 8] {
 
 /// An entry as the carrier of its request.
 pub(crate) fn carrier<P: Payload>(entry: &Entry<P>) -> Carrier {
-    let (hlc, is_backdated) = (backdated(entry).unwrap_or(entry.hlc), entry.backdated.is_some());
+    let hlc = backdated(entry).unwrap_or(entry.hlc);
+    let is_backdated = entry.backdated.is_some();
     Carrier { hlc, origin: entry.id.origin, seq: entry.id.seq, content: content(&entry.payload), is_backdated }
 }

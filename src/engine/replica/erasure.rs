@@ -65,7 +65,8 @@ impl EntrySet {
 
     /// The stored sets of its block, with the ids of their cutoffs.
     pub(super) fn stored<P: Payload>(&self, rows: &dyn Rows) -> Vec<(RequestId, Self)> {
-        let (owner, mut found) = (Scope::Entries(self.clone()).owner(), Vec::new());
+        let owner = Scope::Entries(self.clone()).owner();
+        let mut found = Vec::new();
         rows.ascend(P::OVERWRITING_TABLE, &owner.0, &keys::end(&owner.0), &mut |_, row| {
             let cause = rows::decode_first::<super::payload::Cause>(row);
             if let Some((cause, Scope::Entries(set))) =
@@ -115,7 +116,8 @@ pub(super) fn sets_for<P: Payload>(rows: &dyn Rows, requests: &BTreeSet<Request>
         let row = RequestRow::<P>::get(rows, *user, id).filter(|row| P::is_erasable(id, row.kind, &row.subject));
         // After a fork, another request may have an entry with the same id.
         let is_shared = |entry: &Carrier| {
-            let (prefix, mut found) = (key_of(entry.id()), false);
+            let prefix = key_of(entry.id());
+            let mut found = false;
             rows.ascend(Table::Meta, &prefix, &keys::end(&prefix), &mut |key, _| {
                 found |= parse(key).is_some_and(|(_, other)| !requests.contains(&other));
                 Walk::On
@@ -157,7 +159,8 @@ pub(super) fn index<P: Payload>(
     old: Option<&RequestRow<P>>,
     new: Option<&RequestRow<P>>,
 ) {
-    let (old, new) = (index_keys(request, old), index_keys(request, new));
+    let old = index_keys(request, old);
+    let new = index_keys(request, new);
     old.iter().filter(|key| !new.contains(key)).for_each(|key| rows.delete(Table::Meta, key));
     new.iter().filter(|key| !old.contains(key)).for_each(|key| rows.put(Table::Meta, key, &[]));
 }

@@ -92,7 +92,8 @@ impl OriginReader {
             // An entry begins with its id and timestamp. A damaged one ends this reader, and the store reports it.
             let Ok(((_, hlc), _)) = postcard::take_from_bytes::<(EntryId, Hlc)>(bytes) else { return Walk::Stop };
             self.ready.push_back(LogRecord { id, hlc, bytes: bytes.to_vec() });
-            (self.read, seq) = (seq, Seq(seq.0.saturating_add(1)));
+            self.read = seq;
+            seq = Seq(seq.0.saturating_add(1));
             Walk::On
         });
         if self.ready.is_empty() {
@@ -133,7 +134,8 @@ impl Iterator for LogReader<'_> {
 
 /// The timestamp of an origin's last entry in the log.
 pub(crate) fn last_hlc(rows: &dyn Rows, origin: Origin) -> Option<Hlc> {
-    let (prefix, mut last) = (keys::origin(origin), None);
+    let prefix = keys::origin(origin);
+    let mut last = None;
     rows.descend(Table::Log, &prefix, &keys::end(&prefix), &mut |_, bytes| {
         last = rows::decode_first::<(EntryId, Hlc)>(bytes).map(|(_, hlc)| hlc);
         Walk::Stop
@@ -175,7 +177,8 @@ pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVect
 /// origin with few effects. The bound is then too early, which is correct but makes the caller scan more.
 fn bound_from_effects<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
     let held_between = |from: u64, to: u64| {
-        let (mut scanned, mut found) = (0, None);
+        let mut scanned = 0;
+        let mut found = None;
         rows.ascend(
             P::EXPIRING_TABLE,
             &keys::timestamp_of(Hlc(from)),
@@ -269,7 +272,8 @@ pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max:
         after.iter().copied().partition(|(origin, seq)| *seq < store_state.cut.get(*origin));
     let positions = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
     let mut batches: Vec<EntryBatch> = Vec::new();
-    let (mut bytes, mut newest) = (0, Hlc::ZERO);
+    let mut bytes = 0;
+    let mut newest = Hlc::ZERO;
     for LogRecord { id, hlc, bytes: entry } in LogReader::new(rows, positions) {
         if bytes > 0 && bytes + entry.len() > bytes_max {
             break;

@@ -110,7 +110,8 @@ fn block_key(upto: EntryId) -> Vec<u8> {
 pub fn digests(rows: &dyn Rows, after: &[(Origin, Seq)]) -> Vec<LogDigest> {
     let mut found = Vec::new();
     for (origin, seq) in after {
-        let (origin, from) = (*origin, keys::after(&block_key(EntryId { origin: *origin, seq: *seq })));
+        let from = keys::after(&block_key(EntryId { origin: *origin, seq: *seq }));
+        let origin = *origin;
         let to = keys::end(&[BLOCK, &keys::origin(origin)].concat());
         rows.ascend(Table::Meta, &from, &to, &mut |key, value| {
             let seq = key[BLOCK.len() + keys::ORIGIN..].try_into().map(u64::from_be_bytes);

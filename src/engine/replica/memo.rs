@@ -62,7 +62,8 @@ pub(crate) struct Memo<'a> {
 impl<'a> Memo<'a> {
     /// Brings the cache up to the version of these rows. Returns `None` if they have none.
     pub(crate) fn open(cache: &'a dyn SharedCache, rows: &dyn Rows) -> Option<Self> {
-        let (version, mut is_behind) = (rows.version()?, false);
+        let version = rows.version()?;
+        let mut is_behind = false;
         cache.read(&mut |cache| is_behind = cache.is_behind(version));
         if is_behind {
             cache.write(&mut |cache| cache.advance(rows, version));
@@ -90,7 +91,8 @@ impl<'a> Memo<'a> {
         if self.hits.get() == HITS_MAX {
             return make(rows);
         }
-        let (id, mut found) = (id_of::<V>(&key), None);
+        let id = id_of::<V>(&key);
+        let mut found = None;
         self.cache.read(&mut |cache| {
             found = cache.get::<(K, V)>(id, self.version).filter(|kept| kept.0 == key).and_then(|kept| reuse(&kept.1));
         });
@@ -106,7 +108,8 @@ impl<'a> Memo<'a> {
         let value = make(&watched);
         // Rows without a version may be incomplete, so the value is not cached.
         if let Some(copy) = rows.version().and_then(|_| keep(&value)) {
-            let (bytes, mut kept) = (copy.heap_bytes(), Some(Box::new((key, copy))));
+            let bytes = copy.heap_bytes();
+            let mut kept = Some(Box::new((key, copy)));
             self.cache.write(&mut |cache| {
                 if let Some(kept) = kept.take() {
                     cache.insert(id, kept, bytes, &watched.prefixes.borrow(), self.version);

@@ -23,7 +23,8 @@ enum Whole {
 
 impl Key {
     pub(super) fn new(bytes: &[u8]) -> Self {
-        let (mut head, length) = ([0; HEAD_BYTES], bytes.len().min(HEAD_BYTES));
+        let mut head = [0; HEAD_BYTES];
+        let length = bytes.len().min(HEAD_BYTES);
         head[..length].copy_from_slice(&bytes[..length]);
         Self { head, whole: if length == bytes.len() { Whole::Inline(length) } else { Whole::Long(bytes.into()) } }
     }

@@ -24,7 +24,8 @@ pub(crate) fn apply<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, entry: 
     match entry.payload.action() {
         MergeAction::Trim(before) => raise_trim::<P>(rows, trim, before),
         MergeAction::Revise(user, request, change) => {
-            let (carrier, change) = (entry::carrier(entry), change.clone());
+            let carrier = entry::carrier(entry);
+            let change = change.clone();
             let revision = KnownRevision { entry: carrier, request: entry.request.clone(), change };
             merge::<P>(rows, *trim, user, request, RequestRow::of_revisions(vec![revision]));
         }
@@ -114,7 +115,8 @@ fn replace<P: Payload>(
     }
     P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
     erasure::index(rows, (user, id), old, Some(&new));
-    let (key, value) = (keys::request(user, id), rows::encode(&new));
+    let key = keys::request(user, id);
+    let value = rows::encode(&new);
     match old {
         Some(old) if *old == new => {}
         Some(_) => rows.put(Table::Requests, &key, &value),

@@ -181,7 +181,8 @@ impl Replica<'_> {
 
     /// Hashes the requests of a span while `left` lasts. Returns the key at which it ran out, if it did.
     fn hash<P: Payload>(&self, span: &Span, left: &mut usize) -> ([u8; 16], Option<Vec<u8>>) {
-        let (mut sum, mut next) = (0_u128, None);
+        let mut sum = 0_u128;
+        let mut next = None;
         self.rows.ascend(Table::Requests, &span.from, &span.to, &mut |key, value| {
             if *left == 0 {
                 next = Some(key.to_vec());
@@ -198,7 +199,8 @@ impl Replica<'_> {
 
     fn summarize<P: Payload>(&self, span: &Span, width: usize) -> Finding {
         let width = width.clamp(limits::REPAIR_FINE_ROWS, limits::REPAIR_ROWS_MAX);
-        let (mut parts, mut rest) = (Vec::new(), Some(span.clone()));
+        let mut parts = Vec::new();
+        let mut rest = Some(span.clone());
         while let Some(mut span) = rest.take_if(|_| parts.len() * width < limits::REPAIR_ROWS_MAX) {
             let mut left = width;
             let (hash, next) = self.hash::<P>(&span, &mut left);

@@ -42,7 +42,8 @@ impl<P: Payload> RequestRow<P> {
     /// What one entry says about its request.
     pub(crate) fn of(entry: &Entry<P>) -> Self {
         let payload = entry.payload.clone();
-        let (kind, subject) = (payload.kind(), payload.subject());
+        let kind = payload.kind();
+        let subject = payload.subject();
         Self { kind, subject, entries: vec![entry::carrier(entry)], revisions: Vec::new(), payload: Some(payload) }
     }
 
@@ -104,7 +105,9 @@ impl<P: Payload> RequestRow<P> {
         self.revisions.sort_unstable();
         self.revisions.dedup();
         if !is_first {
-            (self.kind, self.subject, self.payload) = (other.kind, other.subject, other.payload);
+            self.kind = other.kind;
+            self.subject = other.subject;
+            self.payload = other.payload;
         } else if same {
             self.payload = self.payload.or(other.payload);
         }
@@ -162,7 +165,9 @@ impl<P: Payload> RequestRow<P> {
         if Some(first.content) != before {
             let bytes = rows.get(Table::Log, &keys::log(first.id())).ok_or(Unknown)?;
             let payload = entry::decode::<P>(&bytes).map_err(|_| Unknown)?.payload;
-            (self.kind, self.subject, self.payload) = (payload.kind(), payload.subject(), Some(payload));
+            self.kind = payload.kind();
+            self.subject = payload.subject();
+            self.payload = Some(payload);
         }
         Ok(Some(self))
     }

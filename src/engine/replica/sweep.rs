@@ -25,7 +25,8 @@ type LostDelete<P> = (UserId, RequestId, P);
 pub(crate) fn step<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta) -> Vec<LostDelete<P>> {
     let held = &meta.vector;
     let mut found = Vec::new();
-    let (mut scanned, mut next) = (0, None);
+    let mut scanned = 0;
+    let mut next = None;
     rows.ascend(Table::Requests, &meta.unheld.swept, &[], &mut |key, value| {
         if scanned == limits::SWEEP_ROWS_MAX {
             next = Some(key.to_vec());

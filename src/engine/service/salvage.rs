@@ -51,7 +51,9 @@ impl Salvage {
     /// Adds a row of the log. Rows may come in any order, and repeatedly.
     pub fn add(&mut self, bytes: &[u8]) {
         let Ok(entry) = entry::decode::<Payload>(bytes) else { return };
-        let (id, hlc, mut needs) = (entry.id, entry.hlc, entry.after);
+        let id = entry.id;
+        let hlc = entry.hlc;
+        let mut needs = entry.after;
         // A commit that a crash interrupted can leave an entry whose id was used again. The later one counts.
         let is_known = self.held.holds(id) || self.entries.get(&id).is_some_and(|known| known.hlc >= hlc);
         if is_known || self.cutoff.is_some_and(|cutoff| hlc >= cutoff) {
@@ -101,7 +103,9 @@ impl Salvage {
 
     /// The next writes for a replica that holds `held`. They end at an entry that depends on a missing one.
     pub fn writes(&self, held: &VersionVector) -> Vec<Write> {
-        let (mut held, mut writes, mut total) = (held.clone(), Vec::new(), 0);
+        let mut held = held.clone();
+        let mut writes = Vec::new();
+        let mut total = 0;
         for (_, id) in &self.order {
             let Salvaged { needs, bytes, .. } = &self.entries[id];
             if held.holds(*id) {

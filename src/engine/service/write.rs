@@ -275,7 +275,8 @@ impl Writer<'_> {
         &mut self,
         merge: impl FnOnce(&mut Commit<'_, Payload>, &mut Gained) -> Result<WriteOutcome, E>,
     ) -> WriteOutcome {
-        let (held, mut gained) = (self.commit.meta().vector.clone(), Gained::default());
+        let held = self.commit.meta().vector.clone();
+        let mut gained = Gained::default();
         let outcome = merge(&mut self.commit, &mut gained).unwrap_or_else(refused);
         let mut revealed = revealed_posts::by_prerequisites(&self.commit.rows, &held, &gained.prerequisites);
         revealed.retain(|write| !gained.missed.contains(write));

@@ -95,12 +95,14 @@ impl<'a> Counter<'a> {
 
     /// The number of voters for a poll's current options, and the votes for each option.
     pub(crate) fn votes(&self, post: &PostId, poll: &Poll) -> (u32, Vec<u32>) {
-        let (fingerprint, options) = (poll.fingerprint(), (0_u32..).take(poll.options.len()));
+        let fingerprint = poll.fingerprint();
+        let options = (0_u32..).take(poll.options.len());
         if let Some(derived) = self.derived() {
             let number = |rest: &[u8]| derived.number(Index::Votes(post, fingerprint), rest);
             return (number(&[]), options.map(|option| number(&option.to_be_bytes())).collect());
         }
-        let (mut voters, mut votes) = (0, BTreeMap::<u32, u32>::new());
+        let mut voters = 0;
+        let mut votes = BTreeMap::<u32, u32>::new();
         self.each_active(&RecordKey::Post(post.clone()).subject(Collection::Vote), |_, _, value| {
             if let Some(vote) = tagged::decode::<Vote>(value).ok().filter(|vote| vote.poll == fingerprint) {
                 voters += 1;
@@ -136,7 +138,8 @@ impl<'a> Counter<'a> {
 
     fn recount_post(&self, post: &PostId) -> [u32; 4] {
         let [likes, boosts] = [Collection::Like, Collection::Boost].map(|collection| {
-            let (key, mut count) = (RecordKey::Post(post.clone()), 0);
+            let key = RecordKey::Post(post.clone());
+            let mut count = 0;
             self.each_active(&key.subject(collection), |_, owner, _| {
                 count +=
                     u32::from(collection == Collection::Like || !remote::is_boost_restricted(self.rows, owner, &key));
@@ -169,7 +172,8 @@ impl<'a> Counter<'a> {
     }
 
     fn recount_followers(&self, user: UserId) -> AccountCounts {
-        let (view, mut counts) = (View::of_all(self.rows), AccountCounts::default());
+        let view = View::of_all(self.rows);
+        let mut counts = AccountCounts::default();
         let blocked = BTreeMap::from_iter(view.accounts_on(user, Collection::Block));
         let may_wait = view.is_on(user, Collection::Locked, &RecordKey::Own)
             || records::has_owner(self.rows, Collection::ScreenedFollow, &RecordKey::Account(user));
@@ -241,7 +245,8 @@ pub fn verify(rows: &dyn Rows) -> Option<Vec<String>> {
     }
     each_row(rows, Table::Posts, &[], |key, value| {
         let Some(((_, author), row)) = keys::parse_listed(key).zip(PostRow::decode(value)) else { return };
-        let (post, extension) = (PostId { author, request: row.cause.request }, row.extension);
+        let post = PostId { author, request: row.cause.request };
+        let extension = row.extension;
         differences.extend(compare(&counters, &post, |counter| {
             let recipients = extension.audience.iter().flat_map(|audience| &audience.recipients);
             let addressed = Vec::from_iter(recipients.map(|user| counter.private_posts_to(author, *user)));

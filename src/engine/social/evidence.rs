@@ -51,7 +51,8 @@ fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
         attachment.files.id = MediaId(key_of(rows::encode(&(report, cx.key, cx.wall.0, attachment.files.id))));
     }
     let edited = posts::last_edit(cx.rows, post);
-    let (parties, text) = ([cx.user, post.author], text.to_owned());
+    let parties = [cx.user, post.author];
+    let text = text.to_owned();
     Some(Evidence { report, parties, created, edited, text, reply_to, presentation, extension })
 }
 

@@ -16,7 +16,8 @@ pub struct Expiry {
 
 /// The effect of these limits at the time `now`. It reads every post that is too old.
 pub fn count(rows: &dyn Rows, kept: PostsKept, now: Wall) -> Expiry {
-    let (total, mut old) = (rows.count(Table::Posts), 0_u64);
+    let total = rows.count(Table::Posts);
+    let mut old = 0_u64;
     let since = Wall(kept.max_age.map_or(0, |age| now.0.saturating_sub(micros(age))));
     rows.ascend(Table::Posts, &[], &[], &mut |key, _| {
         let is_old = keys::parse_listed(key).is_some_and(|(at, _)| at.hlc.wall() < since);

@@ -118,7 +118,8 @@ pub(crate) fn for_standing(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
 
 /// A toggle notifies when it is turned on, so that of an earlier edit is turned off first.
 fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
-    let (key, mut all) = (RecordKey::Post(post.clone()), Vec::new());
+    let key = RecordKey::Post(post.clone());
+    let mut all = Vec::new();
     let boosters = records::owners(cx.rows, &[Collection::Boost], &key).into_iter();
     for user in boosters
         .filter(|user| *user != post.author && !names::is_remote(cx.rows, *user))

@@ -39,7 +39,8 @@ pub(crate) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
 pub(crate) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &mut Operation) -> Result<(), Refusal> {
     let mut times = None;
     if let Operation::Dated(dated) = &*op {
-        (times, *op) = (Some((dated.at.wall(), dated.post_created)), dated.undated());
+        times = Some((dated.at.wall(), dated.post_created));
+        *op = dated.undated();
     }
     let localize = |post: &mut PostId| post.request = of_post(rows, post.author, &post.request);
     if let Some(post) = referenced_post(op) {
@@ -105,7 +106,8 @@ fn has_date(rows: &dyn Rows, row: &RequestRow<Payload>, date: Wall) -> bool {
 /// so either one identifies it. In doubt, a post that is gone is the same, because it must not return.
 fn is_taken(rows: &dyn Rows, user: UserId, id: &RequestId, post: &NewPost) -> bool {
     let Some(row) = RequestRow::<Payload>::get(rows, user, id) else { return false };
-    let (row, created) = (row.with_payload(rows, user), post.created.map(Hlc::wall));
+    let row = row.with_payload(rows, user);
+    let created = post.created.map(Hlc::wall);
     if let Some(Payload::Post(stored)) = &row.payload {
         let is_equal = stored.text == post.text
             && stored.extension.attachments == post.attachments

@@ -106,7 +106,8 @@ impl<'a> Newcomers<'a> {
     /// The sample is scaled up only if most of it counts. Otherwise one member among thousands of newcomers could count
     /// as dozens.
     pub(crate) fn discount(&self, total: u32, accounts: impl Iterator<Item = UserId>) -> u32 {
-        let (mut sampled, mut counted) = (0_u32, 0_u32);
+        let mut sampled = 0_u32;
+        let mut counted = 0_u32;
         for user in accounts.take(SAMPLE_MAX) {
             sampled += 1;
             counted += u32::from(!self.has(user));

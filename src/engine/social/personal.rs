@@ -30,7 +30,8 @@ pub(crate) fn read(
     stable: Hlc,
     post_chars: Option<usize>,
 ) -> Result<QueryResponse, Refusal> {
-    let (view, preferences) = (viewer.view, &viewer.preferences);
+    let view = viewer.view;
+    let preferences = &viewer.preferences;
     // A revocation is known at any version.
     let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
     if needs_version_13 && meta::version(view.rows) < capability::ACTS {

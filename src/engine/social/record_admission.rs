@@ -80,7 +80,8 @@ fn check_spelling(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 
 /// Rejects a write that changes nothing, targets the caller, or adds a key beyond the collection's limit.
 fn check_change(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
-    let (declared, view) = (record.collection.declaration(), cx.view());
+    let declared = record.collection.declaration();
+    let view = cx.view();
     let (verb, done) = declared.verb;
     let last = view.record(cx.user, record.collection, &record.key).map(|(_, row)| row.record.value);
     let reject = |code, message: String| Err(Refusal::new(code, message));
@@ -112,7 +113,8 @@ fn check_limit(cx: Context<'_>, record: &Record, last: Option<&Value>, max: usiz
     if last.is_some_and(|last| *last != Value::Off || record.value == Value::Off) {
         return Ok(());
     }
-    let (view, (_, done)) = (cx.view(), record.collection.declaration().verb);
+    let view = cx.view();
+    let (_, done) = record.collection.declaration().verb;
     let keys_max = max * limits::UNCOMPACTED_KEYS_FACTOR;
     let keys = counts::stored_records(view, cx.user, record.collection, keys_max);
     if keys >= max && record.value != Value::Off && counts::has_live_records(view, cx.user, record.collection, max) {

@@ -31,8 +31,8 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
         // An export reads them by key, so that starts with the timestamp.
         let mut key = key_of(rows::encode(&(commit.next_id(), missed)));
         key.0[..8].copy_from_slice(&missed.carrier.hlc.0.to_be_bytes());
-        let (request, value) =
-            (uuid::Builder::from_random_bytes(key.0).into_uuid(), Value::Typed(rows::encode(missed)));
+        let request = uuid::Builder::from_random_bytes(key.0).into_uuid();
+        let value = Value::Typed(rows::encode(missed));
         let notice = Record::from_parts(Collection::RepairNotice, RecordKey::Id(key), value);
         if let Err(error) = commit.create_own(operator_id(), request.into(), Payload::Record(notice)) {
             tracing::warn!(%error, "cannot log the notice of a repaired write");
@@ -42,7 +42,8 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
 
 /// The first notice of each repaired write between a cursor and the end of a view, by the write's timestamp and account.
 pub(crate) fn after(view: View<'_>, since: &VersionVector) -> BTreeMap<(Hlc, UserId), EntryId> {
-    let (rows, mut found) = (view.rows, BTreeMap::new());
+    let rows = view.rows;
+    let mut found = BTreeMap::new();
     let behind = to_usize(view.upto.iter().map(|(origin, seq)| seq.0.saturating_sub(since.get(origin).0)).sum::<u64>());
     let mut add = |notice: EntryId, payload: &Payload| {
         if !since.holds(notice)

@@ -110,7 +110,8 @@ fn hidden_without(rows: &dyn Rows, held: &VersionVector, arrivals: &Arrivals) ->
 
 /// The posts that these authors have restricted or revised after their first arrival; only the newest of very many.
 fn later_posts(rows: &dyn Rows, arrivals: &Arrivals) -> BTreeSet<PostId> {
-    let (view, mut found) = (View::of_all(rows), BTreeSet::new());
+    let view = View::of_all(rows);
+    let mut found = BTreeSet::new();
     for (author, own) in arrivals {
         let first = own.iter().map(|one| one.at).min().flatten();
         let items = lists::newest_after(view, Topic::By(*author), first, limits::FEED_LATE_POSTS_MAX).into_iter();

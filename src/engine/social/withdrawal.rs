@@ -97,7 +97,8 @@ pub(crate) fn withdrawn_post(cx: Context<'_>, record: &Record) -> Option<PostId>
 pub(crate) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
     let Some(post) = withdrawn_post(cx, record) else { return Vec::new() };
     let media = record.value.get::<ScheduledPost>().into_iter().flat_map(|moved| moved.media).map(|id| {
-        let (collection, key) = (Collection::ScheduledMedia, id.key());
+        let collection = Collection::ScheduledMedia;
+        let key = id.key();
         let value = cx.view().value(cx.user, collection, &key);
         Record::from_parts(collection, key, value)
     });

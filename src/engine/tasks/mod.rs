@@ -91,7 +91,8 @@ fn read_due(view: View<'_>, now: Wall, page: &mut JobPage) {
 
 /// Adds the jobs that only seem not to be due, because a gateway stored them while its clock was ahead.
 fn read_misdated(view: View<'_>, now: Wall, page: &mut JobPage) {
-    let (calendar, mut scanned) = (calendar::load(view.rows), 0);
+    let calendar = calendar::load(view.rows);
+    let mut scanned = 0;
     if calendar.timestamp(now).wall() <= now {
         return;
     }
@@ -110,8 +111,10 @@ fn read_misdated(view: View<'_>, now: Wall, page: &mut JobPage) {
 }
 
 fn read_checkpoints(view: View<'_>, page: &mut JobPage) {
-    let (owner, collection) = (operator_id(), Collection::JobCheckpoint);
-    let (mut key, mut latest) = (view.next_key(owner, collection, None), None);
+    let owner = operator_id();
+    let collection = Collection::JobCheckpoint;
+    let mut key = view.next_key(owner, collection, None);
+    let mut latest = None;
     while let Some(current) = key {
         // Work that is done stays done, even if its checkpoint is above the high watermark.
         if let Some((at, row)) = records::last(view.rows, owner, collection, &current)

@@ -189,7 +189,8 @@ mod tests {
 
         /// The error of the time with which this host would date a post.
         fn dates(&self) -> i64 {
-            let (right, dated) = (self.right().wall, self.emitted.wall(self.now()));
+            let right = self.right().wall;
+            let dated = self.emitted.wall(self.now());
             assert_eq!(dated, self.clock.wall(self.now()));
             i64::try_from(dated.0).unwrap() - i64::try_from(right.0).unwrap()
         }
@@ -240,7 +241,8 @@ mod tests {
     /// One entry dated 2067 would push all later timestamps to that year, on every host.
     #[test]
     fn an_isolated_host_distrusts_a_clock_far_ahead_of_all_entries() {
-        let (day, off) = (24 * HOUR, 3 * HOUR);
+        let day = 24 * HOUR;
+        let off = 3 * HOUR;
         let dates = |ahead: i64, off: i64, others: &[i64]| {
             let mut host = Host { ahead, ..Host::default() };
             host.begin(off);

@@ -60,7 +60,8 @@ mod tests {
             sizes.into_iter().for_each(|bytes| readers.kill(bytes, &members, &mut out));
             out == [Output::Kill { process: id("W2") }]
         };
-        let (small, large) = (1 << 20, (1 << 20) + limits::STOPPED_GROWTH_MAX + 1);
+        let small = 1 << 20;
+        let large = (1 << 20) + limits::STOPPED_GROWTH_MAX + 1;
         assert!(!grows(Life::Up, [small, large]), "it runs");
         assert!(!grows(Life::Stopped, [large, large + 1]), "only growth since the stop counts");
         assert!(!grows(Life::Up, [small, large]));

@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn one_lost_heartbeat_of_an_idle_host_is_tolerated() {
-        let (now, rare) = (Instant::from_micros(0), limits::HEARTBEAT);
+        let now = Instant::from_micros(0);
+        let rare = limits::HEARTBEAT;
         let mut link = Detector::new(now, rare, LEAST);
         link.on_heard(now, 1, rare);
         assert_eq!([2, 3].map(|beats| link.suspects(now + rare * beats)), [false, true]);

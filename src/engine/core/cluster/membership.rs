@@ -219,7 +219,8 @@ impl Membership {
         let restarted = pid != 0 && sibling.pid != 0 && pid != sibling.pid;
         let was_down = matches!(sibling.life, Life::Dead | Life::Left);
         let is_down = matches!(life, Life::Dead | Life::Left);
-        (sibling.life, sibling.pid) = (life, pid);
+        sibling.life = life;
+        sibling.pid = pid;
         // A drain ends with the drained process, in whichever state its replacement is first seen.
         if restarted || is_down {
             sibling.drain = Drain::No;
@@ -504,8 +505,8 @@ mod tests {
     /// Only the relay notices silence, but a host's last record may have reached another process.
     #[test]
     fn the_relay_decides_whether_a_host_is_up_even_with_an_older_record() {
-        let (mut members, other) =
-            (Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono), "b".parse().unwrap());
+        let mut members = Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono);
+        let other = "b".parse().unwrap();
         let view = |version, up| HostView { record: HostRecord { version: Hlc(version), ..record(other, None) }, up };
         members.on_view(view(2, true), ViewSource::Overheard);
         assert!(!members.is_up(other), "the relay may never hear it");
@@ -518,7 +519,8 @@ mod tests {
 
     #[test]
     fn a_drain_ends_with_the_process_that_was_drained() {
-        let (mut members, process) = (Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono), id("W2"));
+        let mut members = Membership::new(&pair(), id("W1"), "a".parse().unwrap(), at(0).mono);
+        let process = id("W2");
         let seen = |members: &mut Membership, steps: &[(Life, u32, bool)]| {
             members.drain(process);
             for (life, pid, drained) in steps {

@@ -154,7 +154,8 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Act
 }
 
 fn process_alarm(host: &HostStatus, process: &ProcessStatus, health: &HostHealth) -> Option<String> {
-    let (id, name) = (process.id, host.name);
+    let id = process.id;
+    let name = host.name;
     Some(match process.life {
         Life::Up if health.drained.contains(&id) => {
             format!(
@@ -299,9 +300,11 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     let mut ahead: Vec<i64> = up.map(|record| micros(record.version.wall()) - micros(record.wall)).collect();
     ahead.sort_unstable();
     // Use the median that is nearer to zero, so that there is no alarm if half of the clocks agree with the dates.
-    let (low, high) = (ahead.get(ahead.len().checked_sub(1)? / 2)?, ahead.get(ahead.len() / 2)?);
+    let low = ahead.get(ahead.len().checked_sub(1)? / 2)?;
+    let high = ahead.get(ahead.len() / 2)?;
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
-    let (by, next) = (days.abs(), "check each machine's clock with `timedatectl`");
+    let by = days.abs();
+    let next = "check each machine's clock with `timedatectl`";
     let mut versions = statuses.iter().filter_map(|host| host.report.as_ref()).map(|report| report.wire);
     let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < capability::CALENDAR);
     let credible = hosts.iter().filter(|view| view.up && view.record.wall >= CREDIBLE_SINCE).count();

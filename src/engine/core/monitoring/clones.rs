@@ -72,7 +72,9 @@ mod tests {
 
     /// Receives these boot ids, one per second. Returns the number of events, and the number of alarms at the end.
     fn receive(boot_ids: &[u64]) -> (usize, usize) {
-        let (mut clones, mut out, mut alarms) = (Clones::default(), Outputs::new(), 0);
+        let mut clones = Clones::default();
+        let mut out = Outputs::new();
+        let mut alarms = 0;
         for (second, boot_id) in (0..).zip(boot_ids) {
             clones.on_heard(at(second * 1_000).mono, (id("W2"), "b".parse().unwrap()), *boot_id, &mut out);
             alarms = clones.alarms(at(second * 1_000).mono).len();

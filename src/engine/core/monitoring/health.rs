@@ -119,7 +119,8 @@ impl Monitor {
         let missing = everything.1.saturating_sub(held.1);
         self.goal = (self.goal.0.common(&everything.0), self.goal.1.min(everything.1));
         if held.0.covers(&self.goal.0) && held.1 >= self.goal.1 {
-            (self.goal, self.reached_at) = (everything, now);
+            self.goal = everything;
+            self.reached_at = now;
         }
         let is_late = now.since(self.reached_at) > limits::MISSING_PATIENCE;
         self.missing = if is_late { missing } else { 0 };
@@ -184,7 +185,8 @@ mod tests {
     /// Runs one commit per second with these durations in milliseconds. Returns whether the disk is slow after each.
     fn slow_after(monitor: &mut Monitor, begin: u64, times: &[u64]) -> Vec<bool> {
         let of = |(place, took): (usize, &u64)| {
-            let (id, start) = (WriteId(begin + place as u64), begin + 1_000 * place as u64);
+            let id = WriteId(begin + place as u64);
+            let start = begin + 1_000 * place as u64;
             monitor.on_persist(at(start).mono, id);
             monitor.on_persisted(at(start + took).mono, &[id], Some(Duration::from_millis(*took)));
             monitor.report(at(start + took).mono, Vec::new()).is_slow
@@ -232,7 +234,8 @@ mod tests {
 
     #[test]
     fn a_disk_is_low_before_it_is_full_and_neither_flickers() {
-        let (gib, mib) = (1 << 30, 1 << 20);
+        let gib = 1 << 30;
+        let mib = 1 << 20;
         let mut space = DiskSpace::Enough;
         let mut measure = |free, size| {
             space = disk_space(space, free, size);

@@ -141,7 +141,8 @@ mod tests {
 
     #[test]
     fn the_clock_offset_ignores_delayed_heartbeats() {
-        let (mut hearing, day) = (Hearing::default(), 86_400_000_000);
+        let mut hearing = Hearing::default();
+        let day = 86_400_000_000;
         assert_eq!(receive(&mut hearing, 1_000, 0, |_| false).unwrap().clock_us, 0);
         assert_eq!(receive(&mut hearing, 1_400, day, |_| false).unwrap().clock_us, day);
         assert_eq!(receive(&mut hearing, 1_800, -5_000_000, |_| false).unwrap().clock_us, -5_000_000);

@@ -59,9 +59,13 @@ struct StateDiffers {
 impl Reports {
     /// Starts with no reports and no known peer versions.
     pub(crate) fn new(host: HostId, ours: Versions, now: Instant) -> Self {
-        let (versions, known, differing) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let versions = BTreeMap::new();
+        let known = BTreeMap::new();
+        let differing = BTreeSet::new();
         let seen_held = BTreeSet::new();
-        let (state_differs, announced, agreed) = (BTreeMap::new(), BTreeMap::new(), (Epoch::ZERO, VERSION_OLDEST));
+        let state_differs = BTreeMap::new();
+        let announced = BTreeMap::new();
+        let agreed = (Epoch::ZERO, VERSION_OLDEST);
         Self {
             host,
             ours,

@@ -30,7 +30,8 @@ pub(crate) fn cluster_status(
 /// Removes addresses and pids, for a client that is not an operator.
 pub(crate) fn without_machine_details(mut status: ClusterStatus) -> ClusterStatus {
     for process in status.hosts.iter_mut().flat_map(|host| &mut host.processes) {
-        (process.addr, process.pid) = (None, 0);
+        process.addr = None;
+        process.pid = 0;
     }
     status
 }
@@ -96,7 +97,9 @@ mod tests {
             HostRecord { vector, entries, ..record("a".parse().unwrap(), None) }
         };
         let all = |records: &[HostRecord]| all_entries(records.iter()).1;
-        let (whole, short, empty) = (of(&[(1, 9), (2, 3)], 12), of(&[(2, 3)], 12), of(&[], 0));
+        let whole = of(&[(1, 9), (2, 3)], 12);
+        let short = of(&[(2, 3)], 12);
+        let empty = of(&[], 0);
         assert_eq!(all(&[whole.clone(), whole.clone()]), 12);
         assert_eq!(all(&[short.clone(), short.clone()]), 12);
         assert_eq!(all(&[whole.clone(), short]), 12);

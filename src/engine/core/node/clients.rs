@@ -39,7 +39,8 @@ impl Node {
         let number = request.number;
         let result = match &request.body {
             RequestBody::Assign => {
-                let (own, director) = (self.own_record(now), self.current_director(now));
+                let own = self.own_record(now);
+                let director = self.current_director(now);
                 let cluster = self.members.cluster(&self.config.topology, own, director);
                 Ok(Response::Assigned(self.director.assign(now.mono, client, &cluster)))
             }
@@ -89,8 +90,10 @@ impl Node {
             names.truncate(limits::ANSWER_PEOPLE_MAX);
             names.shrink_to_fit();
         }
-        let (query, is_import) = (request.body.query(), request.body.is_import());
-        let (query, op) = (query.as_deref(), request.body.operation().filter(|_| !is_import));
+        let query = request.body.query();
+        let is_import = request.body.is_import();
+        let query = query.as_deref();
+        let op = request.body.operation().filter(|_| !is_import);
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
             self.check_length(since)?;
         }

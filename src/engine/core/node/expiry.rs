@@ -13,7 +13,8 @@ use gaggle_base::time::{Now, Wall};
 impl Node {
     /// As the primary: removes expired posts and overwritten records, if that is due. Nothing expires in a suspect store.
     pub(super) fn trim_posts(&mut self, now: Now, out: &mut Outputs) {
-        let (time, agreement) = (self.steady_clock.read(now), self.agreement(now));
+        let time = self.steady_clock.read(now);
+        let agreement = self.agreement(now);
         let Some(primary) = self.serving.settled_primary() else { return };
         let is_suspect = self.process_reports.has_alarm(now.mono, SUSPECT_ALARM);
         primary.trim_posts(now, if is_suspect { Agreement::NotAll } else { agreement }, time.steady_for, out);

@@ -21,7 +21,8 @@ impl Node {
     #[doc(hidden)]
     pub fn cluster_health(&mut self, now: Now, rank: Rank) -> (ClusterStatus, ClusterHealth) {
         self.report_own(now);
-        let (own, director) = (self.own_record(now), self.current_director(now));
+        let own = self.own_record(now);
+        let director = self.current_director(now);
         let cluster = self.members.cluster(&self.config.topology, own, director);
         let (mut status, mut of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);

@@ -74,8 +74,8 @@ impl Node {
         let Some(primary) = self.serving.open_primary() else { return };
         for record in self.members.views().filter(|view| view.up).map(|view| &view.record) {
             let Some((relay, held)) = record.relaying.zip(primary.held_by(record.host)) else { continue };
-            let (common, mismatches) =
-                (held.common(&primary.store_state().vector), self.reports.mismatches(record.host));
+            let common = held.common(&primary.store_state().vector);
+            let mismatches = self.reports.mismatches(record.host);
             primary.repair_from(now, record.host, Pairing { me: self.config.me, relay, common, mismatches }, out);
         }
     }

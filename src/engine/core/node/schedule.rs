@@ -27,7 +27,8 @@ impl Schedule {
     /// Makes a full heartbeat to the relays due at once. A new relay of another host knows no peer until it gets one,
     /// and writes on its host wait for their replicas until then.
     pub(super) fn expedite_relay_heartbeat(&mut self, now: Instant) {
-        (self.relays, self.record) = (now, None);
+        self.relays = now;
+        self.record = None;
     }
 
     /// Notes the record for the relays. Returns whether it differs from the last one only in its time.

@@ -76,7 +76,8 @@ fn posts_are_trimmed_only_while_all_hosts_are_up_with_the_same_time_and_topology
 fn trims_only_by_agreement(posts: PostsKept, keep: &dyn Fn(u64) -> RetentionLimits) {
     let mut node = elected(posts);
     // By then its clock has run for an hour.
-    let (begin, origin) = (LATER + 3_600_000, own(&node));
+    let begin = LATER + 3_600_000;
+    let origin = own(&node);
     node.serving.on_incarnation_settled();
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
     let skew = u64::try_from(limits::TRIM_SKEW_MAX.as_millis()).unwrap();
@@ -100,7 +101,8 @@ fn trims_only_by_agreement(posts: PostsKept, keep: &dyn Fn(u64) -> RetentionLimi
 #[test]
 fn trimming_waits_until_the_incarnation_is_settled() {
     let mut node = elected(newest(5));
-    let (begin, origin) = (LATER + 10_001, own(&node));
+    let begin = LATER + 10_001;
+    let origin = own(&node);
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
     let due = begin + 1_000;
     set_view(&mut node, "b", at(due), (7, true));
@@ -115,7 +117,8 @@ fn trimming_waits_until_the_incarnation_is_settled() {
 #[test]
 fn a_peer_is_sent_only_what_it_understands() {
     let reports = |versions| {
-        let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+        let mut node = one_of_two("W1");
+        let mut out = Outputs::new();
         node.handle_timeout(at(400), &mut out);
         let state = store_state(5, Some(own(&node)));
         node.handle_input(at(500), Input::EpochTaken(Ok(state)), &mut out);
@@ -147,7 +150,8 @@ fn only_authoritative_processes_may_describe_a_host() {
 #[test]
 fn the_cluster_version_rises_once_every_process_supports_it() {
     let raised = |others: &[Versions]| {
-        let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+        let mut node = one_of_two("W1");
+        let mut out = Outputs::new();
         node.handle_timeout(at(400), &mut out);
         let state = StoreState { version: 0, ..store_state(5, Some(own(&node))) };
         node.handle_input(at(500), Input::EpochTaken(Ok(state)), &mut out);
@@ -171,7 +175,8 @@ fn the_cluster_version_rises_once_every_process_supports_it() {
 
 #[test]
 fn a_process_that_is_too_old_for_its_store_does_not_serve() {
-    let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+    let mut node = one_of_two("W1");
+    let mut out = Outputs::new();
     node.handle_timeout(at(400), &mut out);
     out.clear();
     let version = Versions::OURS.newest + 1;
@@ -183,12 +188,14 @@ fn a_process_that_is_too_old_for_its_store_does_not_serve() {
 /// Otherwise one client could push the whole cluster's timestamps to their maximum.
 #[test]
 fn the_clock_does_not_follow_what_clients_send() {
-    let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+    let mut node = one_of_two("W1");
+    let mut out = Outputs::new();
     node.handle_timeout(at(400), &mut out);
     let state = store_state(5, Some(own(&node)));
     node.handle_input(at(500), Input::EpochTaken(Ok(state)), &mut out);
     node.handle_input(at(510), Input::Sibling { process: id("W2"), life: Life::Up, pid: 2 }, &mut out);
-    let (client, token) = (ClientId(1), SessionToken { hlc: Hlc(u64::MAX), ..SessionToken::default() });
+    let client = ClientId(1);
+    let token = SessionToken { hlc: Hlc(u64::MAX), ..SessionToken::default() };
     let request = Request { number: 1, token: token.clone(), key: None, body: RequestBody::PROBE };
     let opened = Input::ClientOpened {
         client,
@@ -213,10 +220,13 @@ fn the_clock_does_not_follow_what_clients_send() {
 /// Returns a primary, the time at which it began to serve, and a connected client.
 fn primary_with_client() -> (Node, u64, ClientId) {
     let mut node = elected(PostsKept::default());
-    let (begin, origin, client) = (LATER + 10_001, own(&node), ClientId(1));
+    let begin = LATER + 10_001;
+    let origin = own(&node);
+    let client = ClientId(1);
     node.serving.on_incarnation_settled();
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
-    let (key, rank) = (Some(PublicKey([1; 32])), Rank::Person);
+    let key = Some(PublicKey([1; 32]));
+    let rank = Rank::Person;
     let opened = Input::ClientOpened { client, key, rank, addr: Ipv4Addr::LOCALHOST.into() };
     node.handle_input(at(begin), opened, &mut Vec::new());
     (node, begin, client)
@@ -303,7 +313,8 @@ fn a_lagging_host_redirects_instead_of_reporting_not_found() {
     let mut lacks = |node: &mut Node, host: &str, missing| {
         clock += 1;
         let health = HostHealth { missing, ..HostHealth::default() };
-        let (host, at_hlc) = (host.parse().unwrap(), Hlc(u64::MAX / 2 + clock));
+        let host = host.parse().unwrap();
+        let at_hlc = Hlc(u64::MAX / 2 + clock);
         let report = HostReport { host, at: at_hlc, wire: 1, trimmed_before: Hlc::ZERO, differing: Vec::new(), health };
         node.reports.on_report(at(begin).mono, report);
     };

@@ -113,7 +113,8 @@ impl Branch {
 
     /// Ann's posts after a cursor, as Bob reads them in pages of a size.
     fn pages(&self, since: &VersionVector, size: u32) -> Vec<String> {
-        let (mut since, mut texts) = (since.clone(), Vec::new());
+        let mut since = since.clone();
+        let mut texts = Vec::new();
         loop {
             let query =
                 build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) });
@@ -147,10 +148,14 @@ impl Branch {
 
     /// Runs a primary to which the other branch opens a stream. `check` sees the store after each commit.
     fn meet(&mut self, other: &Self, check: impl Fn(&Self)) {
-        let (me, relay, host, now) = (id("W1"), id("W2"), "b".parse().unwrap(), at(0));
+        let me = id("W1");
+        let relay = id("W2");
+        let host = "b".parse().unwrap();
+        let now = at(0);
         let mut primary = Primary::new(now, settings(&[host]), commit::store_state(&self.rows));
         let after: Vec<_> = other.held().iter().map(|(origin, _)| (origin, self.held().get(origin))).collect();
-        let (batches, mut out) = (read_log(&other.rows, &after, usize::MAX).batches, Outputs::new());
+        let batches = read_log(&other.rows, &after, usize::MAX).batches;
+        let mut out = Outputs::new();
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches }] {
             primary.handle_sender(now.mono, relay, host, 1, message, &mut out);
         }
@@ -174,7 +179,9 @@ impl Branch {
 
     /// Bob's home stream after a cursor.
     fn stream(&self, since: &VersionVector) -> Vec<String> {
-        let (user, kind, readers) = (UserId::of(&BOB), StreamKind::Home, Readers::Everybody);
+        let user = UserId::of(&BOB);
+        let kind = StreamKind::Home;
+        let readers = Readers::Everybody;
         let stream = StreamSubscription {
             is_for_app: false,
             feed: FeedId(1),
@@ -245,7 +252,8 @@ fn streams_jobs_and_exports_get_the_writes_that_a_repair_or_a_snapshot_brings() 
     theirs.run(ANN, Operation::delete(regretted));
     ours.pad_to(&theirs);
     ours.begin("a");
-    let (cursor, mut refilled) = (ours.held(), ours.clone());
+    let cursor = ours.held();
+    let mut refilled = ours.clone();
     ours.meet(&theirs, |_| ());
     let bytes = read_chunk(&theirs.rows, &[], usize::MAX).bytes;
     refilled.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: None, vector: theirs.held() }));

@@ -46,7 +46,8 @@ fn wants_accounts(terms: Option<ActTerms>) -> bool {
 impl Primary {
     /// Rejects, queues or starts a client's read or write.
     pub(crate) fn handle_request(&mut self, now: Now, mut request: ClientRequest, out: &mut Outputs) {
-        let (client, number) = (request.client, request.request.number);
+        let client = request.client;
+        let number = request.request.number;
         let is_write = request.request.body.write_id().is_some();
         // A probe skips the queue. Otherwise the client would take this server for dead.
         let is_probe = request.request.body == RequestBody::PROBE && request.request.token.vector.is_empty();
@@ -110,8 +111,9 @@ impl Primary {
             Ok(length) => length,
             Err(refusal) => return self.refuse(client, number, refusal, out),
         };
-        let (user, high_watermark, readers) =
-            (UserId::of(&key), self.progress.high_watermark().clone(), self.settings.readers);
+        let user = UserId::of(&key);
+        let high_watermark = self.progress.high_watermark().clone();
+        let readers = self.settings.readers;
         if let RequestBody::Ask(question) = body {
             out.push(Output::Query {
                 client,
@@ -159,7 +161,8 @@ impl Primary {
             None
         };
         let level = ack.unwrap_or(self.settings.level);
-        let (is_counted, charged) = (is_counted(&body), quota_key(&body, key));
+        let is_counted = is_counted(&body);
+        let charged = quota_key(&body, key);
         let readers = self.settings.readers;
         let (size, write) = match body {
             RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => (

@@ -78,12 +78,14 @@ impl Primary {
         result: PendingResult,
         out: &mut Outputs,
     ) {
-        let (PendingResult { reader, share, with_accounts, outcome }, shown) = (result, self.progress.high_watermark());
+        let PendingResult { reader, share, with_accounts, outcome } = result;
+        let shown = self.progress.high_watermark();
         let is_shown = shown.covers(&self.unshown) && written.iter().all(|written| shown.holds(written.accepted.entry));
         if let Some(query) = outcome.query.clone().filter(|_| is_shown)
             && let Ok(length) = self.reads.add((client, number), share, &query)
         {
-            let (readers, high_watermark) = (self.settings.readers, shown.clone());
+            let readers = self.settings.readers;
+            let high_watermark = shown.clone();
             let request = QueryRequest { with_accounts, ..QueryRequest::new(reader, query, readers, high_watermark) };
             self.rendering.insert((client, number), (written, outcome));
             return out.push(Output::Evaluate { client, number, request, length });

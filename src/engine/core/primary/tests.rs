@@ -86,7 +86,8 @@ fn busy(out: &Outputs) -> Vec<(u64, u64)> {
 fn waiting_streams_leave_capacity_for_registered_users() {
     let mut primary = alone();
     let mut open = |number: u64, seen| {
-        let (whose, mut out) = ((ClientId(number), PublicKey([1; 32]), share_of(number)), Outputs::new());
+        let whose = (ClientId(number), PublicKey([1; 32]), share_of(number));
+        let mut out = Outputs::new();
         primary.open_feed(
             at(1).mono,
             FeedId(number),
@@ -130,7 +131,8 @@ fn a_request_waits_only_for_earlier_requests_of_its_own_client() {
 
 #[test]
 fn a_request_proceeds_when_its_predecessor_expires() {
-    let (mut primary, mut out) = (alone(), Outputs::new());
+    let mut primary = alone();
+    let mut out = Outputs::new();
     assert_eq!([probe(&mut primary, 1, 1, 6), probe(&mut primary, 1, 2, 3)], [[], []]);
     primary.handle_timeout(at(1_000), |_| true, &mut out);
     assert_eq!(reads(&out), [(1, 2)]);
@@ -191,7 +193,8 @@ fn the_number_of_requests_waiting_for_tokens_is_limited() {
 
 #[test]
 fn a_users_read_limits_survive_reconnections() {
-    let (mut primary, mut out) = (alone(), Outputs::new());
+    let mut primary = alone();
+    let mut out = Outputs::new();
     for client in 0..=limits::PERSON_READS_MAX as u64 {
         let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Ask(Question::Totals)) };
         primary.handle_request(at(1), request, &mut out);
@@ -206,7 +209,8 @@ fn a_users_read_limits_survive_reconnections() {
 fn a_probe_cannot_reuse_the_number_of_a_pending_read() {
     let search = || RequestBody::Ask(Question::Devices);
     for bodies in [[search(), RequestBody::PROBE], [RequestBody::PROBE, search()]] {
-        let (mut primary, mut out) = (alone(), Outputs::new());
+        let mut primary = alone();
+        let mut out = Outputs::new();
         for body in bodies {
             primary.handle_request(at(1), ask(1, 7, 0, body), &mut out);
         }
@@ -235,7 +239,8 @@ fn one_user_cannot_fill_the_write_queues() {
     let max = limits::PERSON_REQUESTS_MAX as u64;
     let post = || WriteOp::post("hello".parse().unwrap());
     for seen in [3, 4] {
-        let (mut primary, mut out) = (alone(), Outputs::new());
+        let mut primary = alone();
+        let mut out = Outputs::new();
         let mut repeat = |primary: &mut Primary, client, person| {
             let body = RequestBody::Write { id: "same".parse().unwrap(), op: post(), ack: None };
             primary.handle_request(
@@ -260,7 +265,8 @@ fn one_user_cannot_fill_the_write_queues() {
 /// All operators share one key, and a rejected line of an import would be stored after its successors.
 #[test]
 fn imports_are_exempt_from_the_limit_per_user() {
-    let (mut primary, mut out) = (alone(), Outputs::new());
+    let mut primary = alone();
+    let mut out = Outputs::new();
     for client in 0..=limits::PERSON_REQUESTS_MAX as u64 {
         let body = RequestBody::Import { id: "r1".parse().unwrap(), op: WriteOp::post("hello".parse().unwrap()) };
         primary.handle_request(at(1), ClientRequest { share: share_of(0), ..ask(client, 1, 3, body) }, &mut out);
@@ -329,7 +335,8 @@ fn no_sweep_starts_before_the_host_has_an_origin() {
     let other: HostId = "b".parse().unwrap();
     let unheld = [(Origin { host: other, incarnation: 1 }, Seq(2))].into_iter().collect();
     let restored = StoreState { unheld, ..store_state(1, None) };
-    let (mut primary, mut out) = (with_peers(&[other], restored.clone()), Outputs::new());
+    let mut primary = with_peers(&[other], restored.clone());
+    let mut out = Outputs::new();
     primary.on_held(other, &VersionVector::new(), &mut out);
     assert_eq!(sweeps(&out), []);
     primary.on_persisted(at(2), committed(Vec::new(), StoreState { origin: Some(origin()), ..restored }), &mut out);
@@ -347,7 +354,8 @@ fn write(primary: &mut Primary, client: u64, op: WriteOp) -> Outputs {
 /// An earlier write could reuse a sequence number of the old incarnation.
 #[test]
 fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first() {
-    let (mut primary, mut out) = (alone(), Outputs::new());
+    let mut primary = alone();
+    let mut out = Outputs::new();
     let origin = Origin { incarnation: 2, ..origin() };
     let begins = |out: &Outputs| match out[..] {
         [Output::Persist { id, write: Write::SetOrigin(begun), .. }] if begun == origin => id,
@@ -388,7 +396,8 @@ fn a_repeated_write_is_not_charged_again() {
     let mut store = |client, entry| {
         let written = write(&mut primary, client, WriteOp::post("hello".parse().unwrap()));
         let [Output::Persist { id, .. }] = written[..] else { return false };
-        let (user, name) = (UserId::of(&PublicKey([1; 32])), "ann".to_owned());
+        let user = UserId::of(&PublicKey([1; 32]));
+        let name = "ann".to_owned();
         let accepted = Accepted { entry: EntryId { origin: origin(), seq: Seq(entry) }, hlc: Hlc(entry), user, name };
         let held = StoreState { vector: upto(entry.max(4)), ..store_state(1, Some(origin())) };
         let outcomes = vec![(id, WriteOutcome::Request(Ok(accepted)))];
@@ -502,7 +511,8 @@ fn a_search_cannot_reuse_the_number_of_a_pending_one() {
 #[test]
 fn a_host_that_catches_up_keeps_one_more_post_for_each_entry_that_it_lacks() {
     let kept = |free: u64| {
-        let (other, posts) = ("z".parse().unwrap(), PostsKept { max_count: Some(10), ..PostsKept::default() });
+        let other = "z".parse().unwrap();
+        let posts = PostsKept { max_count: Some(10), ..PostsKept::default() };
         let mut primary =
             Primary::new(at(0), PrimarySettings { posts, ..settings(&[other]) }, store_state(1, Some(origin())));
         let state = StoreState { disk: StoreDisk { free, ..StoreDisk::default() }, ..primary.store_state().clone() };
@@ -525,7 +535,8 @@ fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
     let [b, c] = ["b", "c"].map(|name| name.parse().unwrap());
     let entry = EntryId { origin: Origin { host: b, incarnation: 1 }, seq: Seq(1) };
     let copies = |sender: HostId| {
-        let (mut primary, mut out) = (with_peers(&[b, c], store_state(1, None)), Outputs::new());
+        let mut primary = with_peers(&[b, c], store_state(1, None));
+        let mut out = Outputs::new();
         let batch = crate::service::commit::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![batch] }] {
             primary.handle_sender(at(1).mono, "C1".parse().unwrap(), sender, 1, message, &mut out);
@@ -546,7 +557,8 @@ fn other_servers_cannot_take_the_last_space_of_local_users() {
         let mut primary = alone();
         let state = StoreState { disk: StoreDisk { free, ..StoreDisk::default() }, ..primary.store_state().clone() };
         primary.on_persisted(at(1), committed(Vec::new(), state), &mut Outputs::new());
-        let (op, mut out) = (WriteOp::post("hello".parse().unwrap()), Outputs::new());
+        let op = WriteOp::post("hello".parse().unwrap());
+        let mut out = Outputs::new();
         let body = RequestBody::Write { id: "r".parse().unwrap(), op, ack: None };
         primary.handle_request(at(1), ClientRequest { key, ..ask(1, 1, 3, body) }, &mut out);
         matches!(out[..], [Output::Persist { .. }])

@@ -123,11 +123,13 @@ impl Repairs {
     pub(crate) fn tick(&mut self, now: Instant, host: HostId, pairing: Pairing, out: &mut Outputs) {
         if let Some(running) = self.running.get_mut(&host) {
             let has_moved = running.pairing.relay != pairing.relay;
-            (running.pairing.relay, running.pairing.common) = (pairing.relay, pairing.common);
+            running.pairing.relay = pairing.relay;
+            running.pairing.common = pairing.common;
             if let Awaited::Response { request, sent_at, wait } = &mut running.awaited
                 && (has_moved || now >= *sent_at + *wait)
             {
-                (*sent_at, *wait) = (now, doubled(*wait));
+                *sent_at = now;
+                *wait = doubled(*wait);
                 send(&running.pairing, request, out);
             }
             return;

@@ -244,7 +244,8 @@ mod tests {
     /// Otherwise it would count as a copy, and would hold back the truncation of the log.
     #[test]
     fn a_host_that_was_removed_holds_nothing() {
-        let (mut progress, own) = (three(), entry("a", 1));
+        let mut progress = three();
+        let own = entry("a", 1);
         progress.on_committed(&vector(&[own]));
         progress.on_held(host("gone"), &vector(&[own]));
         assert_eq!(progress.count(own), 1);
@@ -252,7 +253,8 @@ mod tests {
 
     #[test]
     fn a_reply_proves_that_its_host_holds_the_parent() {
-        let (parent, reply) = (entry("a", 1).origin, entry("b", 1).origin);
+        let parent = entry("a", 1).origin;
+        let reply = entry("b", 1).origin;
         let mut progress = ReplicaProgress::new(
             host("a"),
             vec![host("a"), host("b"), host("c")],
@@ -276,7 +278,9 @@ mod tests {
     /// A log that gets no more entries would keep deleted texts for ever.
     #[test]
     fn a_log_has_ended_once_its_host_is_gone_or_writes_another_one() {
-        let (old, own, gone) = (entry("b", 5), entry("a", 5), entry("gone", 5));
+        let old = entry("b", 5);
+        let own = entry("a", 5);
+        let gone = entry("gone", 5);
         let next = Origin { incarnation: 2, ..old.origin };
         let hosts = ["a", "b", "c"].map(host).to_vec();
         let mut progress = ReplicaProgress::new(host("a"), hosts, AckLevel::Peer, vector(&[old, own, gone]));

@@ -222,7 +222,8 @@ impl ReplicationReceiver {
         if !self.has_no_snapshot() {
             return;
         }
-        let (held, cursor) = (&self.held, self.cursor.as_ref());
+        let held = &self.held;
+        let cursor = self.cursor.as_ref();
         for (from, stream) in &mut self.streams {
             let Some(cut) = stream.offer.take().filter(|cut| !held.covers(cut)) else { continue };
             // Resume only if this relay's log continues where the snapshot will end. Otherwise start from the first

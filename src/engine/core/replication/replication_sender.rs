@@ -306,10 +306,12 @@ impl ReplicationSender {
         if stream.state == State::Streaming {
             let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
             let cut = unsent.map(|(origin, _)| (origin, stream.sent.get(origin).next())).collect();
-            (stream.state, stream.timer_from) = (State::Offering { cut }, now);
+            stream.state = State::Offering { cut };
+            stream.timer_from = now;
             stream.offer(out);
         } else {
-            (stream.state, stream.timer_from) = (State::Closed, now + limits::REPLICATION_STALL);
+            stream.state = State::Closed;
+            stream.timer_from = now + limits::REPLICATION_STALL;
         }
     }
 
@@ -467,7 +469,8 @@ impl Stream {
         self.sent.merge(&last);
         if self.in_flight.is_empty() {
             // The receiver had nothing to acknowledge until now, so its timeouts start here.
-            (self.progress_at, self.timer_from) = (now, now);
+            self.progress_at = now;
+            self.timer_from = now;
         }
         self.in_flight.push_back((now, last));
         self.sent_at = now;
@@ -475,7 +478,9 @@ impl Stream {
     }
 
     fn open(&mut self, now: Instant, ids: &mut Ids, out: &mut Outputs) {
-        let (to, stall_timeout, held) = (self.to, self.stall_timeout, std::mem::take(&mut self.held));
+        let to = self.to;
+        let stall_timeout = self.stall_timeout;
+        let held = std::mem::take(&mut self.held);
         *self = Self { to, stall_timeout, held, ack_timeout: self.ack_timeout, id: self.id, ..Self::new(now) };
         if to.is_some() {
             self.id = ids.next();
@@ -580,8 +585,9 @@ impl Stream {
     /// does not help a receiver that has a slow link, or that is waiting for entries from an unreachable host.
     fn back_off_if_stalled(&mut self, now: Instant, host: HostId) {
         if self.is_stalled(now) {
-            let (batches, held, first) =
-                (self.in_flight.len(), &self.held, self.in_flight.front().map(|(_, last)| last));
+            let batches = self.in_flight.len();
+            let held = &self.held;
+            let first = self.in_flight.front().map(|(_, last)| last);
             let seconds = self.stall_timeout.as_secs();
             tracing::warn!(
                 %host, to = ?self.to, batches, ?first, ?held,

@@ -128,7 +128,8 @@ impl Trimming {
             // One trim removes a limited number of rows, so check again soon.
             Requested::Yes => {
                 self.restart_interval(now);
-                (self.next, self.rows_min) = (now + limits::TRIM_PAUSE, limits::TRIM_ROWS_MAX);
+                self.next = now + limits::TRIM_PAUSE;
+                self.rows_min = limits::TRIM_ROWS_MAX;
             }
         }
         true

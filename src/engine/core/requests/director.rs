@@ -88,9 +88,11 @@ impl Director {
             AssignedHost { host, serving: None, epoch: Epoch::ZERO, ready: false, processes }
         };
         for view in &cluster.hosts {
-            let (fit, HostView { record, up }) = (fit(cluster, view), view);
+            let fit = fit(cluster, view);
+            let HostView { record, up } = view;
             let load = record.sessions.saturating_add(self.unreported(record.host));
-            let (serving, ready) = (record.serving.filter(|_| *up), fit <= Fit::Copy);
+            let serving = record.serving.filter(|_| *up);
+            let ready = fit <= Fit::Copy;
             ranked.push((fit, load, AssignedHost { serving, epoch: record.epoch, ready, ..down(record.host) }));
         }
         // List hosts without a record too. A client tries even hosts that are down before it gives up entries that it
@@ -196,7 +198,8 @@ mod tests {
 
     #[test]
     fn repeated_requests_of_a_client_count_once() {
-        let (topology, mut director) = (pair(), Director::default());
+        let topology = pair();
+        let mut director = Director::default();
         let own = one_of_two("W1").snapshot().host;
         let record = record(own, Some(id("W2")));
         let hosts = vec![HostView { record, up: true }];

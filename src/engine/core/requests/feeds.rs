@@ -232,11 +232,13 @@ impl Feeds {
         high_watermark: &VersionVector,
         out: &mut Outputs,
     ) {
-        let (begins_round, read_at) = (self.round.is_empty(), entries(high_watermark));
+        let begins_round = self.round.is_empty();
+        let read_at = entries(high_watermark);
         let mut groups: BTreeMap<(VersionVector, bool), Vec<&Feed>> = BTreeMap::new();
         let leaves = |id: &FeedId, Detached { position, awaits }: &mut Detached| {
             awaits.take_if(|seen| high_watermark.covers(seen));
-            let (feed, is_near) = (&self.feeds[id], position.is_near(high_watermark));
+            let feed = &self.feeds[id];
+            let is_near = position.is_near(high_watermark);
             if awaits.is_some() || feed.unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX || (is_near && !begins_round) {
                 return false;
             }
@@ -266,9 +268,11 @@ impl Feeds {
 
     fn read_live(&mut self, high_watermark: &VersionVector, out: &mut Outputs) {
         self.last_read += 1;
-        let (read, live) = (ReadId(self.last_read), &mut self.live);
+        let read = ReadId(self.last_read);
+        let live = &mut self.live;
         self.round.insert(read);
-        (live.read, live.position.read_at) = (Some(read), Some(entries(high_watermark)));
+        live.read = Some(read);
+        live.position.read_at = Some(entries(high_watermark));
         let step = LiveRead {
             epoch: self.epoch,
             removed: std::mem::take(&mut live.removed),
@@ -331,8 +335,8 @@ impl Feeds {
         }
         self.live.announced = Some((now, reached));
         let is_idle = |id: &FeedId| self.feeds[id].unwritten == 0;
-        let (idle, cursor) =
-            (Vec::from_iter(self.live.members.iter().copied().filter(is_idle)), self.live.position.cursor.clone());
+        let idle = Vec::from_iter(self.live.members.iter().copied().filter(is_idle));
+        let cursor = self.live.position.cursor.clone();
         for feed in idle {
             self.deliver(StreamStep { feed, events: Ok(Vec::new()) }, &cursor, seen, out);
         }

@@ -143,7 +143,8 @@ mod tests {
                 terms: None,
             }
         };
-        let (mut waiting, begun) = (WaitingRequests::default(), Instant::from_micros(1));
+        let mut waiting = WaitingRequests::default();
+        let begun = Instant::from_micros(1);
         let later = begun + limits::TOKEN_WAIT / 2;
         waiting.push(begun, request(1));
         waiting.push(later, request(2));

@@ -120,7 +120,8 @@ impl Serving {
         let leadership = self.leadership()?;
         let is_complete = |one: &&Confirmation| self.others.keys().all(|host| one.reported.contains(host));
         let Confirmation { left, held, .. } = leadership.confirmation.as_ref().filter(is_complete)?;
-        let (own, mut retired) = (&leadership.primary.store_state().vector, self.retired_origins(lane));
+        let own = &leadership.primary.store_state().vector;
+        let mut retired = self.retired_origins(lane);
         retired.retain(|origin| held.get(*origin) <= own.get(*origin));
         let left = retired.iter().find(|origin| *left == Some((**origin, own.get(**origin))));
         let left = left.filter(|_| retired.len() >= limits::HOST_ORIGINS_MAX);

@@ -33,7 +33,9 @@ impl Rig {
     }
 
     fn of(process: &str, host_name: &str) -> Self {
-        let (topology, me, own) = (two_hosts(), id(process), host(host_name));
+        let topology = two_hosts();
+        let me = id(process);
+        let own = host(host_name);
         let members = Membership::new(&topology, me, own, at(0).mono);
         Self { serving: Serving::new(&topology, me, own, 1), members }
     }
@@ -123,7 +125,8 @@ fn with_origins(count: usize) -> StoreState {
 #[test]
 fn a_retired_origin_is_continued_only_after_all_peers_have_confirmed_it() {
     let resumed = |count, seq, is_refilling| {
-        let (mut rig, mut out) = (Rig::new(), Outputs::new());
+        let mut rig = Rig::new();
+        let mut out = Outputs::new();
         rig.serving.replacement = if is_refilling { Replacement::Refilling } else { Replacement::Done };
         rig.leads(with_origins(count));
         let state = StoreState { origin: begun(&rig.timeout(1_000)), ..with_origins(count) };
@@ -141,12 +144,14 @@ fn a_retired_origin_is_continued_only_after_all_peers_have_confirmed_it() {
 fn any_number_of_lost_disks_leaves_a_bounded_vector() {
     let mut vector = VersionVector::new();
     for seed in 0..300 {
-        let (mut rig, mut out) = (started(seed), Outputs::new());
+        let mut rig = started(seed);
+        let mut out = Outputs::new();
         rig.leads(store_state(1, None));
         rig.serving.on_vector(at(1).mono, host("b"), vector.clone(), &mut out);
         let fresh = begun(&out).unwrap();
         let mut refill = |vector: VersionVector| {
-            let (state, mut out) = (StoreState { vector, ..store_state(1, Some(fresh)) }, Outputs::new());
+            let state = StoreState { vector, ..store_state(1, Some(fresh)) };
+            let mut out = Outputs::new();
             rig.serving.on_persisted(at(2), committed(Vec::new(), state), &mut out);
             begun(&out)
         };
@@ -163,7 +168,8 @@ fn refills_that_no_peer_confirms_leave_a_bounded_vector() {
     for is_refilling in [false, true] {
         let mut vector = VersionVector::new();
         for seed in 0..300 {
-            let (mut rig, mut out) = (started(seed), Outputs::new());
+            let mut rig = started(seed);
+            let mut out = Outputs::new();
             rig.serving.replacement = if is_refilling { Replacement::Refilling } else { Replacement::Done };
             rig.leads(store_state(1, None));
             let fresh = begun(&rig.timeout(1_000)).unwrap();
@@ -274,7 +280,8 @@ fn a_host_gives_up_a_lane_that_turns_out_to_be_taken() {
         let mut rig = Rig::of(process, own_name);
         rig.serving.on_incarnation_settled();
         rig.leads(state(&[(origin, Seq(length))]));
-        let (mut out, after_reports) = (Outputs::new(), state(&[(origin, Seq(length)), (other, Seq(4))]));
+        let mut out = Outputs::new();
+        let after_reports = state(&[(origin, Seq(length)), (other, Seq(4))]);
         rig.serving.on_persisted(at(5), committed(vec![(WriteId(1), WriteOutcome::Done)], after_reports), &mut out);
         begun(&out).map(Origin::lane)
     };
@@ -433,7 +440,8 @@ fn a_nearly_empty_host_is_not_ready_while_another_one_serves() {
 impl Rig {
     /// Host `b` reports that it holds so many entries. Returns whether this host then attracts and accepts clients.
     fn serves_beside(&mut self, seconds: u64, (entries, fitness, up): (u64, Fitness, bool)) -> [bool; 2] {
-        let (now, vector) = (at(seconds * 1_000).mono, upto(entries));
+        let now = at(seconds * 1_000).mono;
+        let vector = upto(entries);
         let record =
             HostRecord { version: Hlc(seconds), entries, vector, fitness, ..record(host("b"), Some(id("W2"))) };
         self.members.on_view(HostView { record, up }, ViewSource::OwnRelay);

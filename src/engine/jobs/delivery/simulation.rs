@@ -126,7 +126,8 @@ fn origin(server: usize) -> String {
 impl World {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let (sides, written, missing) = Default::default();
-        let (random, health) = (ChaCha8Rng::seed_from_u64(seed), [Health::Up; SERVERS]);
+        let random = ChaCha8Rng::seed_from_u64(seed);
+        let health = [Health::Up; SERVERS];
         let mut world =
             Self { random, mutant, now: DAY, writes: 0, sides, health, written, missing, crashes: 0, merging_until: 0 };
         world.sides.push(world.take_over(Store::default()));
@@ -154,8 +155,11 @@ impl World {
 
     fn write(&mut self, side: usize, servers: impl IntoIterator<Item = usize>) -> UserId {
         self.writes += 1;
-        let (key, servers) = (UserId(u128::from(self.writes).to_be_bytes()), BTreeSet::from_iter(servers));
-        let (activity, to, written) = (Activity::UpdateProfile, Vec::new(), self.wall());
+        let key = UserId(u128::from(self.writes).to_be_bytes());
+        let servers = BTreeSet::from_iter(servers);
+        let activity = Activity::UpdateProfile;
+        let to = Vec::new();
+        let written = self.wall();
         let outgoing = Outgoing {
             actor: UserId::NOBODY,
             activity,
@@ -172,7 +176,8 @@ impl World {
     }
 
     fn read(&mut self, side: usize) {
-        let (now, Side { store, deliveries, next_rescan, .. }) = (self.wall(), &mut self.sides[side]);
+        let now = self.wall();
+        let Side { store, deliveries, next_rescan, .. } = &mut self.sides[side];
         if self.now >= *next_rescan {
             store.all(Collection::Delayed).for_each(|(key, value)| deliveries.add_delayed(key, value.get().unwrap()));
             *next_rescan = if self.mutant == Some(Mutant::NoRescan) { u64::MAX } else { self.now + RESCAN };
@@ -203,7 +208,9 @@ impl World {
     }
 
     fn send(&mut self, side: usize) -> Result<(), String> {
-        let (now, wall, failed) = (self.now, self.wall(), || Attempt::Failed("no response".into(), None));
+        let now = self.now;
+        let wall = self.wall();
+        let failed = || Attempt::Failed("no response".into(), None);
         let ended = Vec::from_iter(self.sides[side].hanging.extract_if(.., |(timeout, _)| *timeout <= now));
         ended.into_iter().for_each(|(_, server)| self.finish(side, server, failed()));
         while (self.mutant != Some(Mutant::OneRequest) || self.sides[side].hanging.is_empty())
@@ -311,14 +318,16 @@ impl World {
 
 fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<(), String> {
     let mut world = World::new(seed, mutant);
-    (world.health[DEAD], world.crashes) = (Health::Hanging, seed % 4);
+    world.health[DEAD] = Health::Hanging;
+    world.crashes = seed % 4;
     for _ in 0..DURATION {
         world.disturb();
         world.advance(1)?;
         world.check_delays()?;
     }
     world.heal();
-    (world.health, world.crashes) = ([Health::Up; SERVERS], 0);
+    world.health = [Health::Up; SERVERS];
+    world.crashes = 0;
     world.wait(2 * HOUR, 120)?;
     match world.missing.iter().flatten().next() {
         Some(key) => Err(format!("{key} is lost")),
@@ -391,8 +400,10 @@ fn an_activity_that_a_server_always_rejects_stops_delaying_the_others() {
 
 #[test]
 fn the_backlog_of_a_dead_server_is_bounded_in_memory_and_delays_nobody() {
-    let (mut world, load_max) = (World::new(0, None), 2 * QUEUE_KEPT * (1 + ITEM_LOAD));
-    (world.sides[0].deliveries.load_max, world.health[DEAD]) = (load_max, Health::Down);
+    let mut world = World::new(0, None);
+    let load_max = 2 * QUEUE_KEPT * (1 + ITEM_LOAD);
+    world.sides[0].deliveries.load_max = load_max;
+    world.health[DEAD] = Health::Down;
     for _ in 0..5 {
         (0..QUEUE_KEPT).for_each(|_| _ = world.write(0, [HEALTHY, DEAD]));
         world.wait(RESCAN, 10).unwrap();
@@ -414,7 +425,9 @@ fn the_backlog_of_a_dead_server_is_bounded_in_memory_and_delays_nobody() {
 
 #[test]
 fn a_rejected_sender_waits_alone_and_keeps_its_order() {
-    let (now, server, id) = (Wall(1), ServerId(1), |number| UserId([number; 16]));
+    let now = Wall(1);
+    let server = ServerId(1);
+    let id = |number| UserId([number; 16]);
     let mut deliveries = Deliveries::new(now, []);
     for (key, sender) in [(1, 8), (2, 8), (3, 9), (4, 9)] {
         deliveries.add_new(

@@ -41,7 +41,8 @@ fn a_withheld_queue_outlasts_the_retries_and_keeps_no_repeats() {
 #[test]
 fn a_declined_activity_delays_no_other_and_is_retried_for_a_week() {
     for (days, delivered) in [(5, vec![1, 2]), (7, vec![])] {
-        let (mut deliveries, declined) = (queue(&[UpdateProfile, DeleteAccount]), Attempt::Declined("403".into()));
+        let mut deliveries = queue(&[UpdateProfile, DeleteAccount]);
+        let declined = Attempt::Declined("403".into());
         assert_eq!(send(&mut deliveries, day(0), &declined), [1, 2]);
         (1..=days).for_each(|number| assert_eq!(send(&mut deliveries, day(number), &declined).len(), 1));
         assert_eq!(send(&mut deliveries, day(days + 1), &Attempt::Delivered), delivered);

@@ -86,8 +86,10 @@ impl PollRun {
 
     /// Performs a random action: the author starts a poll or moves its end, or another account votes.
     fn act(&mut self, host: usize) {
-        let (roll, seconds) = (self.world.below(12), 20 + u32::try_from(self.world.below(60)).unwrap());
-        let (text, id) = ("which?".parse().unwrap(), format!("p{}", self.world.now.0).parse::<RequestId>().unwrap());
+        let roll = self.world.below(12);
+        let seconds = 20 + u32::try_from(self.world.below(60)).unwrap();
+        let text = "which?".parse().unwrap();
+        let id = format!("p{}", self.world.now.0).parse::<RequestId>().unwrap();
         if self.ballots.is_empty() || (roll == 0 && self.ballots.len() < POLLS_MAX) {
             let op = Operation::Post(build!(NewPost { poll: Some(poll(seconds)), ..NewPost::new(text) }));
             self.world.request(host, KEYS[0], Some(id.clone()), op).unwrap();
@@ -105,7 +107,8 @@ impl PollRun {
                 Operation::Revision(Revision::from_parts(post, change)),
             ));
         }
-        let (key, choice) = (KEYS[1 + self.world.below(3)], u32::try_from(self.world.below(3)).unwrap());
+        let key = KEYS[1 + self.world.below(3)];
+        let choice = u32::try_from(self.world.below(3)).unwrap();
         let result = self.world.request(host, key, Some(id.clone()), Operation::vote(post, &poll(0), [choice]));
         let stored = RequestRow::<Payload>::get(&self.world.hosts[host].rows, UserId::of(&key), &id);
         let at = stored.map_or(Hlc::at(self.world.clock(host)), |row| row.entries[0].hlc);
@@ -123,7 +126,8 @@ impl PollRun {
 
     /// A gateway starts the jobs that are due, stores those that new entries cause, and writes its checkpoint.
     fn find_jobs(&mut self, number: usize) {
-        let (now, host) = (self.world.clock(number), &mut self.world.hosts[number]);
+        let now = self.world.clock(number);
+        let host = &mut self.world.hosts[number];
         let page =
             tasks::read(View::new(&host.rows, &host.held()), operator_id(), host.scheduler.scanned(), now).unwrap();
         let plan = host.scheduler.plan(now, page, usize::MAX);

@@ -127,7 +127,8 @@ fn the_first_five_posts_must_come_within_a_day() {
 
 #[test]
 fn the_cases_of_a_partition_merge() {
-    let (mut one, mut other) = (site(), Site::at("b", limits::VERSION_15));
+    let mut one = site();
+    let mut other = Site::at("b", limits::VERSION_15);
     other.host.wall = one.host.wall;
     other.host.pull(&one.host);
     say(&mut one, 10..16, SPAM);

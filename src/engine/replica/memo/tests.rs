@@ -96,8 +96,10 @@ proptest::proptest! {
         steps in vec((0..16_u8, 0..4_u8, 1..4_u8, 0..3_usize), 0..200),
         bytes in 0..8_000_usize,
     ) {
-        let (mut cache, mut store) = (Cache::with_bytes(bytes), Snapshot::default());
-        let (shared, mut readers) = (RefCell::new(&mut cache), <[Snapshot; 3]>::default());
+        let mut cache = Cache::with_bytes(bytes);
+let mut store = Snapshot::default();
+        let shared = RefCell::new(&mut cache);
+let mut readers = <[Snapshot; 3]>::default();
         for (action, number, size, reader) in steps {
             match action {
                 0 => {
@@ -107,8 +109,10 @@ proptest::proptest! {
                 1..4 => store.toggle(number, size.into()),
                 4..8 => readers[reader] = store.clone(),
                 _ => {
-                    let (rows, prefix) = (&readers[reader], &list(number)[..usize::from(size)]);
-                    let (memo, expected) = (Memo::open(&shared, rows).unwrap(), items(rows, prefix));
+                    let rows = &readers[reader];
+let prefix = &list(number)[..usize::from(size)];
+                    let memo = Memo::open(&shared, rows).unwrap();
+let expected = items(rows, prefix);
                     assert_eq!(memo.get(rows, (number, size), |rows| items(rows, prefix)), expected);
                     let has_any = |rows: &dyn Rows| rows.has_any(Table::Topics, prefix, &keys::end(prefix));
                     assert_eq!(memo.get(rows, (number, size), has_any), !expected.is_empty());
@@ -122,7 +126,9 @@ proptest::proptest! {
 
 #[test]
 fn an_overtaken_reader_still_uses_and_fills_the_cache() {
-    let (mut cache, old, mut new) = (Cache::default(), Snapshot::default(), Snapshot::default());
+    let mut cache = Cache::default();
+    let old = Snapshot::default();
+    let mut new = Snapshot::default();
     let shared = RefCell::new(&mut cache);
     new.toggle(1, 1);
     let reads = [(&old, 1), (&new, 1), (&old, 1), (&old, 2), (&new, 2)];
@@ -131,7 +137,8 @@ fn an_overtaken_reader_still_uses_and_fills_the_cache() {
 
 #[test]
 fn values_that_are_read_once_do_not_evict_one_in_use() {
-    let (mut cache, rows) = (Cache::with_bytes(50_000), Snapshot::default());
+    let mut cache = Cache::with_bytes(50_000);
+    let rows = Snapshot::default();
     let shared = RefCell::new(&mut cache);
     for round in 0..4 {
         assert_eq!(rows.is_hit(&shared, 0), round > 0);
@@ -141,7 +148,8 @@ fn values_that_are_read_once_do_not_evict_one_in_use() {
 
 #[test]
 fn one_row_can_invalidate_more_values_than_a_refresh_removes() {
-    let (mut cache, mut rows) = (Cache::default(), Snapshot::default());
+    let mut cache = Cache::default();
+    let mut rows = Snapshot::default();
     let shared = RefCell::new(&mut cache);
     for at in 1..3 {
         rows.toggle(0, at);

@@ -66,7 +66,9 @@ impl Remote<'_> {
     }
 
     pub(crate) fn actor(self) -> ActorDraft {
-        let (uri, handle, inbox) = (self.url("actor"), self.handle(), self.url("inbox"));
+        let uri = self.url("actor");
+        let handle = self.handle();
+        let inbox = self.url("inbox");
         let actor = RemoteActor { uri, handle, inbox, ..RemoteActor::default() };
         ActorDraft { actor, display_name: None, about: None, indexable: true }
     }
@@ -255,8 +257,8 @@ impl Host {
 
     /// Sends a command as a gateway does.
     pub(crate) fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
-        let (id, rules) =
-            (self.fresh_id().parse().unwrap(), AdmissionRules { source: Source::Door, ..self.rules.clone() });
+        let id = self.fresh_id().parse().unwrap();
+        let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
         let outcome =
             self.write(Write::Command(CommandRequest { terms: None, key, id, command: action.into(), rules }));
         let WriteOutcome::Command(result) = outcome else { panic!("not a result") };

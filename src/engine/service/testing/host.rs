@@ -28,7 +28,8 @@ impl Tables {
     /// Merges an entry into the tables directly, without the log and its checks of order.
     pub(crate) fn apply(&mut self, entry: &Entry) {
         let before = Meta::load(self);
-        let (mut digested, mut after) = (Digested::new(self, Table::Posts), before.clone());
+        let mut digested = Digested::new(self, Table::Posts);
+        let mut after = before.clone();
         crate::replica::merge::apply(
             &mut digested,
             &mut after.trim,

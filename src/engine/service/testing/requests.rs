@@ -35,7 +35,8 @@ fn sent_by<T>(who: u32, cases: impl IntoIterator<Item = (&'static str, T)>) -> i
 pub(crate) fn queries(site: &Site, post: &PostId) -> Vec<Case<Query>> {
     let state = site.host.store_state();
     let created = crate::social::tables::posts::find(&site.host.rows, post).map_or(Hlc::ZERO, |(at, _)| at.hlc);
-    let (now, cursor) = (site.host.wall, ExportCursor { held: state.vector.clone(), tables: None });
+    let now = site.host.wall;
+    let cursor = ExportCursor { held: state.vector.clone(), tables: None };
     let of_operators = [
         ("export", Query::Export(cursor, Scope::All)),
         ("cluster records", Query::ClusterRecords(Collection::Job, None)),

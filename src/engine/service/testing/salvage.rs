@@ -22,7 +22,8 @@ pub(crate) fn carve(rows: &[Row], at: &[u8], wanted: Wanted<'_>) -> Carved {
 
 /// Merges what a host lacks, and returns the number of those requests.
 pub(crate) fn salvage(host: &mut Host, rows: &[Row]) -> u64 {
-    let (mut at, mut count) = (Vec::new(), 0);
+    let mut at = Vec::new();
+    let mut count = 0;
     loop {
         let carved = carve(rows, &at, Wanted::LackedBy(&host.rows));
         let chunk = carved.chunk(&at, usize::MAX, Some(&host.rows));

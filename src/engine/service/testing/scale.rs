@@ -165,8 +165,10 @@ impl Site {
     /// Commits writes, with background steps of `block` sources.
     pub(crate) fn commit(&mut self, writes: Vec<Write>, block: u64) -> (Vec<(WriteId, WriteOutcome)>, Metered<'_>) {
         self.host.wall.0 += 1_000;
-        let (epoch, wall) = (self.host.epoch, self.host.wall);
-        let (writes, mut rows) = (Vec::from_iter((0..).map(WriteId).zip(writes)), self.metered());
+        let epoch = self.host.epoch;
+        let wall = self.host.wall;
+        let writes = Vec::from_iter((0..).map(WriteId).zip(writes));
+        let mut rows = self.metered();
         (commit_in_blocks(&mut rows, epoch, wall, &writes, block).unwrap().outcomes, rows)
     }
 

@@ -40,8 +40,8 @@ impl Host {
 
     /// Sends a decision of staff, or else of operators. Returns whether it is stored.
     pub(crate) fn moderate_as(&mut self, by: Option<u8>, id: RequestId, ops: Vec<Operation>) -> bool {
-        let (key, rules) =
-            (by.map_or(operator_key(), key), AdmissionRules { source: Source::Door, ..self.rules.clone() });
+        let key = by.map_or(operator_key(), key);
+        let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
         let request = CommandRequest {
             terms: Some(ActTerms::default()),
             key,

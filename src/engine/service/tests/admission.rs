@@ -109,7 +109,8 @@ fn a_new_kind_of_entry_is_rejected_until_the_cluster_version_is_raised() {
 
 #[test]
 fn replicating_a_newer_kind_of_entry_raises_the_version_of_the_store() {
-    let (mut new, mut old) = (Host::new("a", 1_000), Host::begun_by_version("b", 1_000, 0));
+    let mut new = Host::new("a", 1_000);
+    let mut old = Host::begun_by_version("b", 1_000, 0);
     new.register(1, "ann");
     new.register(2, "bob");
     old.pull(&new);
@@ -122,7 +123,8 @@ fn replicating_a_newer_kind_of_entry_raises_the_version_of_the_store() {
 /// The write changes nothing at this host, but the other side of the partition may have changed the text earlier.
 #[test]
 fn a_text_reverted_at_a_cut_off_host_overrides_an_earlier_change() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 2_000);
     a.register(1, "ann");
     let post = a.say(1, "one", None);
     b.pull(&a);
@@ -149,7 +151,8 @@ fn a_post_that_two_hosts_accepted_is_listed_once_and_found_by_either_timestamp()
     let mut second = Host::new("b", 9_000_000);
     second.pull(&first);
     let ask = |host: &mut Host| host.try_ask(2, "twice", WriteOp::post("once".parse().unwrap())).unwrap();
-    let (kept, returned) = (ask(&mut first), ask(&mut second));
+    let kept = ask(&mut first);
+    let returned = ask(&mut second);
     assert!(kept.hlc < returned.hlc);
     second.pull(&first);
     let found = |list| second.texts(1, list);

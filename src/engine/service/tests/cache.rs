@@ -11,7 +11,8 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The rows that the first two pages take while the followed accounts post.
 fn cost(follows: u32) -> [usize; 2] {
-    let (mut site, cache) = (Site::new(limits::VERSION_10, follows + 1), &mut Cache::default());
+    let mut site = Site::new(limits::VERSION_10, follows + 1);
+    let cache = &mut Cache::default();
     // Once any account is locked, checking a follow takes a lookup.
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
     site.run_all(
@@ -34,14 +35,16 @@ fn cost(follows: u32) -> [usize; 2] {
 
 #[test]
 fn two_thousand_follows_cost_at_most_twice_as_many_rows_as_twenty() {
-    let (few, many) = (cost(20), cost(2_000));
+    let few = cost(20);
+    let many = cost(2_000);
     println!("rows for two pages: {few:?} with 20 follows, {many:?} with 2,000");
     assert!(many[0] <= 2 * few[0] && many[1] <= 2 * few[1]);
 }
 
 #[test]
 fn a_like_evicts_only_its_own_post_from_the_cache() {
-    let (mut site, cache) = (Site::new(limits::VERSION_10, 2), &mut Cache::default());
+    let mut site = Site::new(limits::VERSION_10, 2);
+    let cache = &mut Cache::default();
     let posts = [(); 21].map(|()| site.run(0, Operation::post(text("hello"))));
     let mut read = |site: &mut Site| {
         let query = Query::Posts(PostsQuery::newest(Timeline::Home, 20));
@@ -49,7 +52,8 @@ fn a_like_evicts_only_its_own_post_from_the_cache() {
         assert_eq!(response, site.read(0, query));
         cost
     };
-    let (cold, warm) = (read(&mut site), read(&mut site));
+    let cold = read(&mut site);
+    let warm = read(&mut site);
     site.run(1, mark(Collection::Like, &posts[0]));
     assert_eq!(read(&mut site), warm);
     site.run(1, mark(Collection::Like, &posts[20]));
@@ -58,7 +62,8 @@ fn a_like_evicts_only_its_own_post_from_the_cache() {
 
 #[test]
 fn cached_follows_apply_only_once_readers_see_them() {
-    let (mut site, cache) = (Site::new(limits::VERSION_10, 3), &mut Cache::default());
+    let mut site = Site::new(limits::VERSION_10, 3);
+    let cache = &mut Cache::default();
     site.run_all([1, 2].map(|who| (who, Operation::post(text("hello")))));
     let mut requests = Vec::new();
     for op in [Operation::follow(name(1)), Operation::follow(name(2)), Operation::unfollow(name(1))] {
@@ -72,7 +77,8 @@ fn cached_follows_apply_only_once_readers_see_them() {
 
 #[test]
 fn notifications_are_cached_until_the_cache_exceeds_its_share() {
-    let (mut site, cache) = (Site::new(limits::VERSION_10, 21), &mut Cache::default());
+    let mut site = Site::new(limits::VERSION_10, 21);
+    let cache = &mut Cache::default();
     let post = site.run(0, Operation::post(text("hello")));
     site.run_all((1..=20).map(|who| (who, mark(Collection::Like, &post))));
     let [cold, warm, emptied] = [usize::MAX, 1 << 20, 0].map(|share| {

@@ -78,9 +78,11 @@ fn upload(host: &mut Host, number: u8) -> MediaChoice {
 
 #[test]
 fn a_rejected_command_leaves_no_trace_among_the_writes_of_its_commit() {
-    let (mut host, mut twin) = (club(), club());
+    let mut host = club();
+    let mut twin = club();
     let write = |id, ops| command(&host, key(ANN), id, Action::Operations(ops));
-    let (first, last) = (write("a", vec![post("first"), Operation::follow("cat")]), write("b", vec![post("last")]));
+    let first = write("a", vec![post("first"), Operation::follow("cat")]);
+    let last = write("b", vec![post("last")]);
     let rejected = write("c", vec![post("#never @bob"), Operation::unfollow("cat"), Operation::follow("nobody")]);
     let with = host.commit(vec![rejected.clone(), first.clone(), rejected, last.clone()]);
     let without = twin.commit(vec![first, last]);
@@ -107,12 +109,13 @@ fn a_retry_completes_whatever_part_another_host_holds() {
         assert_eq!(perform(&mut first, key(ANN), "once", action.clone()).unwrap().created, steps);
         for lacking in 0..=steps {
             let mut log = crate::service::log::read_log(&first.rows, &[(first.origin, Seq::ZERO)], usize::MAX);
-            let (mut other, mut batch) = (empty("b", 5_000), log.batches.remove(0));
+            let mut other = empty("b", 5_000);
+            let mut batch = log.batches.remove(0);
             batch.entries.truncate(batch.entries.len() - usize::try_from(lacking).unwrap());
             other.write(Write::Batch(batch));
             let retried = perform(&mut other, key(ANN), "once", action.clone()).unwrap();
-            let (entry, last) =
-                (retried.accepted.unwrap().entry, if lacking == 0 { first.origin } else { other.origin });
+            let entry = retried.accepted.unwrap().entry;
+            let last = if lacking == 0 { first.origin } else { other.origin };
             assert_eq!(
                 (retried.created, entry.origin, entry.seq),
                 (lacking, last, other.store_state().vector.get(last))
@@ -126,7 +129,8 @@ fn a_retry_completes_whatever_part_another_host_holds() {
 
 #[test]
 fn a_late_retry_of_a_block_does_not_end_a_new_follow() {
-    let (mut host, block) = (club(), Action::Block("bob".to_owned()));
+    let mut host = club();
+    let block = Action::Block("bob".to_owned());
     perform(&mut host, key(ANN), "block", block.clone()).unwrap();
     let ops = vec![Operation::set_account(Collection::Block, "bob", Value::Off), Operation::follow("bob")];
     assert_eq!(perform(&mut host, key(ANN), "undo", Action::Operations(ops)).unwrap().created, 2);
@@ -214,8 +218,8 @@ fn a_job_finishes_a_deletion_that_its_client_has_only_begun() {
     let mut host = club();
     (0..limits::DELETED_AT_ONCE + 2).for_each(|_| drop(host.post(ANN, "one of many")));
     assert!(perform(&mut host, key(ANN), "a", Action::DeleteAccount).unwrap().outcome.has_more);
-    let (held, later) =
-        (host.store_state().vector, Wall(host.wall.0 + gaggle_base::time::micros(limits::DELETION_TAKEOVER)));
+    let held = host.store_state().vector;
+    let later = Wall(host.wall.0 + gaggle_base::time::micros(limits::DELETION_TAKEOVER));
     let jobs = crate::tasks::read(View::new(&host.rows, &held), operator_id(), &held, later).unwrap();
     assert_eq!(Vec::from_iter(jobs.due.into_iter().map(|job| job.task)), [Task::DeleteAccount(user(ANN))]);
     for (id, deleted) in [("b", 2), ("c", 0)] {
@@ -233,7 +237,8 @@ fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
         ("unlisted", Some(Direct), None, Some(Direct)),
         ("private", None, Some(Public), None),
     ] {
-        let (mut host, preferences) = (club(), vec![format!(r#"{{"privacy":"{legacy}"}}"#)]);
+        let mut host = club();
+        let preferences = vec![format!(r#"{{"privacy":"{legacy}"}}"#)];
         let update = ProfileUpdate { visibility: set, preferences, ..ProfileUpdate::default() };
         perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
         let post = build!(NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) });

@@ -107,7 +107,8 @@ fn the_log_is_read_in_batches_up_to_a_size() {
         let chunk = read_log(&host.rows, after, bytes_max);
         (chunk.batches.iter().map(|batch| (batch.origin, batch.from.0, batch.last().0)).collect::<Vec<_>>(), chunk.cut)
     };
-    let (a, b) = (origin("a"), origin("b"));
+    let a = origin("a");
+    let b = origin("b");
     let both = [(b, Seq(2)), (a, Seq(0))];
     assert_eq!(read(&host, &both, usize::MAX), (vec![(b, 3, 5), (a, 1, 1)], vec![]));
     assert_eq!(read(&host, &both, 0), (vec![(b, 3, 3)], vec![]));
@@ -168,8 +169,10 @@ fn with_origins(count: usize) -> Host {
     let mut host = Host::new("a", 1_000);
     let trim = |number: u32| {
         let origin = Origin { incarnation: u32::MAX - number, ..origin("former-host-name") };
-        let (id, after) = (EntryId { origin, seq: Seq(1) }, VersionVector::new());
-        let (request, payload) = (RequestId::of_trim(), Payload::Trim(Trim { before: Hlc::ZERO }));
+        let id = EntryId { origin, seq: Seq(1) };
+        let after = VersionVector::new();
+        let request = RequestId::of_trim();
+        let payload = Payload::Trim(Trim { before: Hlc::ZERO });
         let entry = Entry { id, hlc: Hlc(1), user: UserId::NOBODY, request, after, payload };
         Write::Batch(EntryBatch { origin, from: id.seq, entries: vec![entry.encode()] })
     };
@@ -180,7 +183,8 @@ fn with_origins(count: usize) -> Host {
 #[test]
 fn dependencies_that_do_not_fit_into_an_entry_precede_it() {
     let mut host = with_origins(limits::CLOSED_ORIGINS - 1);
-    let (held, mut dependencies) = (host.store_state().vector, VersionVector::new());
+    let held = host.store_state().vector;
+    let mut dependencies = VersionVector::new();
     host.register(1, "ann");
     for bytes in &crate::service::log::read_log(&host.rows, &[(host.origin, Seq::ZERO)], usize::MAX).batches[0].entries
     {

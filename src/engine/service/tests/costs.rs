@@ -132,7 +132,8 @@ fn costs(site: &mut Site, post: &PostId) -> BTreeMap<String, usize> {
     site.settle();
     let mut costs = BTreeMap::new();
     for (label, who, query) in requests::queries(site, post) {
-        let (request, cache) = (site.request(who, query), &mut Cache::default());
+        let request = site.request(who, query);
+        let cache = &mut Cache::default();
         if request.query.is_home_page() {
             site.measure(&request, cache);
         }
@@ -156,7 +157,9 @@ fn costs(site: &mut Site, post: &PostId) -> BTreeMap<String, usize> {
 
 #[test]
 fn no_cost_grows_faster_than_its_result_needs() {
-    let (small, large, mut failures) = (community(FIRST), community(FIRST + 101 * USUAL), Vec::new());
+    let small = community(FIRST);
+    let large = community(FIRST + 101 * USUAL);
+    let mut failures = Vec::new();
     for Dimension { name, grow } in DIMENSIONS {
         let (base, post) = if *name == "accounts" { &small } else { &large };
         let mut site = base.copy();

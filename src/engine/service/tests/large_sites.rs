@@ -39,7 +39,8 @@ fn site() -> Site {
 fn grow(host: &mut Host, root: &PostId, numbers: std::ops::Range<u32>) {
     for name in numbers.map(|number| format!("r{number}")) {
         let mut draft = Remote(&name).actor();
-        (draft.actor.uri, draft.actor.handle) = (format!("https://big.example/{name}"), format!("{name}@big.example"));
+        draft.actor.uri = format!("https://big.example/{name}");
+        draft.actor.handle = format!("{name}@big.example");
         draft.actor.inbox = "https://big.example/inbox".to_owned();
         let key = gaggle_protocol::model::remote::remote_key(&draft.actor.uri);
         host.perform(key, Action::Receive(Received::Actor(Box::new(draft)))).unwrap();
@@ -54,7 +55,8 @@ fn queries(host: &Host, leaf: &PostId) -> Vec<(UserId, Query)> {
     let mut pages = Vec::from(timelines.map(|of| PostsQuery::newest(of, 20)));
     for (before, floor) in [(None, host.store_state().hlc), (Timestamp::first_of(at), Hlc::ZERO)] {
         let mut page = PostsQuery::newest(Timeline::HomeWithHistory, 20);
-        (page.before, page.floor) = (before, Some(floor));
+        page.before = before;
+        page.floor = Some(floor);
         pages.push(page);
     }
     let selections: [fn(&mut Selection); 7] = [
@@ -68,9 +70,11 @@ fn queries(host: &Host, leaf: &PostId) -> Vec<(UserId, Query)> {
     ];
     let mut of_staff = Vec::new();
     for (change, from_oldest) in selections.into_iter().flat_map(|change| [(change, false), (change, true)]) {
-        let (mut selection, mut range) = (Selection::default(), TimeRange::ALL);
+        let mut selection = Selection::default();
+        let mut range = TimeRange::ALL;
         change(&mut selection);
-        (range.limit, range.from_oldest) = (10, from_oldest);
+        range.limit = 10;
+        range.from_oldest = from_oldest;
         of_staff.push(Query::Admin(AdminQuery::Selected(Box::new(selection), range)));
     }
     let deletion = host.outbox().into_iter().find(|(_, one)| one.activity == Activity::DeleteAccount).unwrap().1;
@@ -115,7 +119,8 @@ fn reads_cost_no_more_at_ten_times_the_size_and_find_what_a_scan_finds() {
         scanning.host.rows.delete(Table::Meta, b"xs shortcuts");
         scanning.host.rows.delete(Table::Meta, b"search format 2");
         Vec::from_iter(queries(&site.host, &leaf).iter().map(|query| {
-            let ((found, rows), (expected, scanned)) = (measure(&mut site, query), measure(&mut scanning, query));
+            let (found, rows) = measure(&mut site, query);
+            let (expected, scanned) = measure(&mut scanning, query);
             assert_eq!(found, expected, "{query:?}");
             (format!("{:?}", query.1), rows, scanned)
         }))
@@ -132,7 +137,8 @@ fn reads_cost_no_more_at_ten_times_the_size_and_find_what_a_scan_finds() {
 /// The rows of a pass that expires what is older than a day.
 fn expire(site: &mut Site) -> usize {
     let action = Action::ExpireRemote(Hlc::ZERO, Hlc::at(Wall(site.host.wall.0 - DAY)));
-    let (id, rules) = (site.host.timed_id(), site.host.rules.clone());
+    let id = site.host.timed_id();
+    let rules = site.host.rules.clone();
     let request = CommandRequest { terms: None, key: operator_key(), id, command: action.into(), rules };
     let (outcomes, rows) = site.commit(vec![Write::Command(request)], limits::LOG_BLOCK_ENTRIES);
     let (WriteOutcome::Command(Ok(done)), cost) = (&outcomes[0].1, rows.cost.get()) else { panic!("{outcomes:?}") };

@@ -39,7 +39,8 @@ fn upto(seq: u64) -> EntryId {
 #[test]
 fn a_digest_does_not_depend_on_batch_boundaries() {
     let posts = first_posts(10);
-    let (mut whole, mut pieces) = (Host::new("a", 1), Host::new("c", 1));
+    let mut whole = Host::new("a", 1);
+    let mut pieces = Host::new("c", 1);
     replicate(&mut whole, &posts);
     for piece in [0..1, 1..3, 2..7, 7..10] {
         replicate(&mut pieces, &posts[piece]);
@@ -53,9 +54,11 @@ fn a_digest_does_not_depend_on_batch_boundaries() {
 
 #[test]
 fn a_single_differing_entry_is_found() {
-    let (ours, mut theirs) = (first_posts(8), first_posts(8));
+    let ours = first_posts(8);
+    let mut theirs = first_posts(8);
     theirs[5].payload = Payload::Post(Post::new("something else".parse().unwrap()));
-    let (mut one, mut other) = (Host::new("a", 1), Host::new("c", 1));
+    let mut one = Host::new("a", 1);
+    let mut other = Host::new("c", 1);
     replicate(&mut one, &ours);
     replicate(&mut other, &theirs);
     assert_eq!(compare(&one.rows, &digests_of_b(&other)), Compared { same: vec![upto(4)], differing: vec![upto(8)] });

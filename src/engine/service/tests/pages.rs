@@ -46,12 +46,14 @@ struct Seeded {
 impl Seeded {
     /// In each round, some account posts, and a local one follows and likes.
     fn new(is_remote: fn(u32) -> bool, rounds: u32) -> Self {
-        let (site, random) = (Site::at("a", capability::CARDS), ChaCha8Rng::seed_from_u64(1));
+        let site = Site::at("a", capability::CARDS);
+        let random = ChaCha8Rng::seed_from_u64(1);
         let mut seeded = Self { site, random, last: Seq::ZERO, users: Vec::new() };
         (0..ACCOUNTS).for_each(|who| seeded.register(who, is_remote));
         let members =
             Vec::from_iter((0..ACCOUNTS).filter(|who| !is_remote(*who)).map(|who| seeded.users[who as usize]));
-        let (users, mut posts) = (seeded.users.clone(), Vec::<PostId>::new());
+        let users = seeded.users.clone();
+        let mut posts = Vec::<PostId>::new();
         for round in 0..rounds {
             let author = users[seeded.rank(users.len(), if round % 4 == 0 { 4 } else { 1 })];
             let reply_to = (round % 10 > 6).then(|| posts[posts.len() - 1 - seeded.rank(posts.len(), 4)].clone());
@@ -92,8 +94,8 @@ impl Seeded {
 
     fn write(&mut self, user: UserId, payload: Payload) -> PostId {
         self.last = self.last.next();
-        let (id, hlc) =
-            (EntryId { origin: self.site.host.origin, seq: self.last }, Hlc::at(Wall(NOW + self.last.0 * 60_000_000)));
+        let id = EntryId { origin: self.site.host.origin, seq: self.last };
+        let hlc = Hlc::at(Wall(NOW + self.last.0 * 60_000_000));
         let request = format!("r{:025}", self.last.0).parse().unwrap();
         let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
         merge::apply(&mut Digested::new(&mut self.site.host.rows, Table::Posts), &mut Hlc(0), &entry);
@@ -108,7 +110,8 @@ impl Seeded {
                 .evaluate_cached(rows, &mut Cache::default())
                 .unwrap()
         };
-        let (page, mut names) = (evaluate(query.clone()), BTreeSet::new());
+        let page = evaluate(query.clone());
+        let mut names = BTreeSet::new();
         if let QueryResponse::Posts { posts, .. } = &page {
             names.extend(posts.iter().map(|post| post.author.clone()));
         } else if let QueryResponse::Notifications { found, .. } = &page {
@@ -132,7 +135,8 @@ struct Counting<'a> {
 impl<'a> Counting<'a> {
     fn new(rows: &'a Tables) -> Self {
         let starts = Table::ALL.map(|table| {
-            let (mut starts, mut bytes) = (Vec::new(), 0);
+            let mut starts = Vec::new();
+            let mut bytes = 0;
             rows.ascend(table, &[], &[], &mut |key, value| {
                 bytes += key.len() + value.len();
                 starts.resize_with(bytes / PAGE_BYTES, || key.to_vec());
@@ -182,12 +186,14 @@ fn compare(shape: &str, seeded: &Seeded, step: usize) {
     for (label, query) in [("home", home), ("notifications", Query::notifications(20))] {
         let [without, with] = [false, true].map(|has_shortcuts| {
             rows.has_shortcuts = has_shortcuts;
-            let (mut responses, mut pages) = (Vec::new(), [0; Table::ALL.len()]);
+            let mut responses = Vec::new();
+            let mut pages = [0; Table::ALL.len()];
             for reader in seeded.users.iter().step_by(step).take(READERS) {
                 responses.push(seeded.request(&rows, *reader, &query));
                 rows.pages.take().into_iter().for_each(|(table, _)| pages[table as usize] += 1);
             }
-            let (reads, all) = (rows.reads.take() / READERS, pages.iter().sum::<usize>() / READERS);
+            let reads = rows.reads.take() / READERS;
+            let all = pages.iter().sum::<usize>() / READERS;
             let each = Table::ALL.map(|table| (table, pages[table as usize] / READERS));
             println!("{shape}, {label}, shortcuts {has_shortcuts}: {reads} rows, {all} pages: {each:?}");
             (responses, reads, pages[Table::Settings as usize])

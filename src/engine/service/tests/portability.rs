@@ -89,7 +89,9 @@ fn moved(from: &mut Host) -> Host {
             Payload::Revision(_) | Payload::Trim(_) => panic!("not written here"),
             _ => unknown_variant(),
         };
-        let (key, id, rules) = (item.key.unwrap(), item.request, AdmissionRules::of_import());
+        let key = item.key.unwrap();
+        let id = item.request;
+        let rules = AdmissionRules::of_import();
         let outcome = host.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
     }
@@ -102,7 +104,8 @@ fn reports_filters_and_scheduled_posts_keep_their_posts_in_an_import() {
     from.request(ANN, UUID, Operation::Post(new_post(Visibility::Public, "hello"))).unwrap();
     let records = |host: &Host| {
         let view = host.views(BOB, Timeline::Public).remove(0);
-        let (id, classification) = (view.post_id(), Classification::default());
+        let id = view.post_id();
+        let classification = Classification::default();
         let post = build!(NewPost { reply_to: Some(id.clone()), ..quoting(&id) });
         let scheduled = ScheduledPost { at: Wall(2 * NOW), post, media: Vec::new(), created: None, failure: None };
         let report = Report { account: user(ANN), posts: vec![id.clone()], comment: String::new(), classification };
@@ -197,8 +200,8 @@ fn an_older_client_gets_nothing_of_a_later_version() {
         let ServerFrame::Response { result: Ok(Response::Queried(response)), .. } = frame else { panic!() };
         response
     };
-    let (listed, events) =
-        (host.response(BOB, Query::notifications(2)), host.events(BOB, Scope::All, StreamKind::Notifications, &since));
+    let listed = host.response(BOB, Query::notifications(2));
+    let events = host.events(BOB, Scope::All, StreamKind::Notifications, &since);
     let kinds = |version| {
         let QueryResponse::Notifications { found, .. } = sent(&listed, version) else { panic!() };
         let frame = FeedFrame::Events { events: events.clone(), cursor: since.clone(), token: SessionToken::default() };

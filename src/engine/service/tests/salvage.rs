@@ -48,7 +48,9 @@ fn two_damaged_stores_make_a_whole_one() {
     let without = |word: &[u8]| {
         Vec::from_iter(rows.iter().filter(|row| !row.2.windows(word.len()).any(|part| part == word)).cloned())
     };
-    let (mut filled, mut next, vector) = (upgraded("c", 5_000), Some(Vec::new()), host.store_state().vector);
+    let mut filled = upgraded("c", 5_000);
+    let mut next = Some(Vec::new());
+    let vector = host.store_state().vector;
     while let Some(at) = next {
         let chunk = carve(&without(b"needle"), &at, Wanted::HeldIn(&vector)).chunk(&at, 100, None);
         next = chunk.next;

@@ -18,7 +18,8 @@ fn part(source: &Host, at: &[u8]) -> Part {
 
 #[test]
 fn a_snapshot_resumed_from_another_host_covers_only_what_both_senders_held() {
-    let (mut first, mut second) = (Host::new("a", 1_000_000), Host::new("c", 1_000_000));
+    let mut first = Host::new("a", 1_000_000);
+    let mut second = Host::new("c", 1_000_000);
     first.register(1, "ann");
     first.post(1, "one");
     first.post(1, "two");
@@ -49,7 +50,8 @@ fn a_snapshot_resumed_from_another_host_covers_only_what_both_senders_held() {
 
 #[test]
 fn a_host_with_data_gets_only_what_it_has_missed_and_keeps_its_own_writes() {
-    let (mut source, mut target) = (Host::new("a", 1_000_000), Host::new("b", 1_000_000));
+    let mut source = Host::new("a", 1_000_000);
+    let mut target = Host::new("b", 1_000_000);
     source.register(1, "ann");
     source.post(1, "kept");
     source.try_ask(1, "old", say("regretted")).unwrap();

@@ -126,7 +126,8 @@ fn a_trim_removes_the_old_rows_of_every_account() {
     let hours = [1, 8, 20, 39];
     for trim in hours.into_iter().chain(hours.map(|hours| 8 * 24 + hours)).map(|hours| START + hours * HOUR) {
         let before = Hlc::at(Wall(trim));
-        let (mut posts, mut requests) = (table(&host, Table::Posts), table(&host, Table::Requests));
+        let mut posts = table(&host, Table::Posts);
+        let mut requests = table(&host, Table::Requests);
         posts.retain(|key| keys::parse_listed(key).unwrap().0.hlc >= before);
         requests.retain(|key| !request_age::forgotten(&keys::parse_request(key).unwrap().1, before));
         host.wall.0 = host.wall.0.max(trim);
@@ -189,7 +190,8 @@ fn a_trim_waits_for_enough_rows() {
 
 #[test]
 fn a_retry_of_a_trimmed_post_succeeds_and_restores_nothing() {
-    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START + 500));
+    let mut here = Host::new("a", START);
+    let mut there = Host::new("b", START + 500);
     here.register(1, "ann");
     there.pull(&here);
     let id = made_at(START);
@@ -209,7 +211,8 @@ fn a_retry_of_a_trimmed_post_succeeds_and_restores_nothing() {
 
 #[test]
 fn an_entry_with_a_forgotten_id_has_no_effect_anywhere() {
-    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START));
+    let mut here = Host::new("a", START);
+    let mut there = Host::new("b", START);
     here.register(1, "ann");
     there.pull(&here);
     let id = made_at(START);
@@ -255,7 +258,8 @@ fn likes_boosts_and_bookmarks_expire_after_their_post() {
 
 #[test]
 fn a_late_post_below_the_trim_is_not_kept() {
-    let (mut here, mut there) = (Host::new("a", START), Host::new("b", START));
+    let mut here = Host::new("a", START);
+    let mut there = Host::new("b", START);
     here.register(1, "ann");
     there.pull(&here);
     there.post(1, "late");
@@ -274,7 +278,8 @@ fn a_late_post_below_the_trim_is_not_kept() {
 
 #[test]
 fn a_snapshot_carries_the_trim_and_the_ids_of_trimmed_posts() {
-    let (mut source, mut target) = (Host::new("a", START), Host::new("b", START));
+    let mut source = Host::new("a", START);
+    let mut target = Host::new("b", START);
     source.register(1, "ann");
     let id = made_at(START);
     source.try_ask(1, &id, say("gone")).unwrap();

@@ -20,7 +20,8 @@ impl Writer<'_> {
     pub(super) fn advance_bulk(&mut self, request: &CommandRequest, action: UserId) -> Result<Performed, Refusal> {
         let view = View::new(&self.commit.rows, &self.commit.meta().vector);
         let writes = State::load(view, action).map(|state| step::plan(view, &state, &request.id)).unwrap_or_default();
-        let (entries, mut accepted) = (self.commit.meta().entries(), None);
+        let entries = self.commit.meta().entries();
+        let mut accepted = None;
         for Write { owner, id, record } in writes {
             if owner != operator_id() {
                 // The password of an applicant, who has no account to be admitted as.

@@ -58,7 +58,8 @@ impl Writer<'_> {
         if plan.steps.len() > 1 && self.wasted.get(&Some(user)) > Some(&limits::REFUSED_ROWS_MAX) {
             return Err(Refusal::new(ErrorCode::Busy, "this host is overloaded: try again in a moment"));
         }
-        let (entries, lookups) = (self.commit.meta().entries(), self.lookups);
+        let entries = self.commit.meta().entries();
+        let lookups = self.lookups;
         // A single step is rejected before it writes.
         let savepoint = (plan.steps.len() > 1).then(|| self.commit.savepoint());
         let mut result = self.steps(request, user, &mut plan);

@@ -15,7 +15,8 @@ const FOLLOWS_AT_ONCE: usize = 100;
 
 impl Writer<'_> {
     pub(super) fn end_follows(&mut self, user: UserId, suspended: Hlc) -> Result<Performed, Refusal> {
-        let (entries, commit) = (self.commit.meta().entries(), &mut self.commit);
+        let entries = self.commit.meta().entries();
+        let commit = &mut self.commit;
         for follow in rejections::overdue(View::of_all(&commit.rows), user, suspended).into_iter().take(FOLLOWS_AT_ONCE)
         {
             for (owner, record) in follow.records(&commit.rows, commit.wall) {

@@ -43,7 +43,8 @@ impl Writer<'_> {
     /// One step of a pass over what arrived before a time. It does nothing while a host is unreachable, because a user
     /// there may have touched any post.
     pub(super) fn expire_remote(&mut self, before: Hlc, rules: &AdmissionRules) -> Result<Performed, Refusal> {
-        let (commit, mut outcome) = (&mut self.commit, Outcome::default());
+        let commit = &mut self.commit;
+        let mut outcome = Outcome::default();
         let entries = commit.meta().entries();
         if !rules.is_cut_off && commit.is_whole() && commit.meta().version >= capability::ERASURE {
             commit.index_erasable();

@@ -17,14 +17,16 @@ use gaggle_protocol::model::requests::command::Outcome;
 impl Writer<'_> {
     /// Writes one batch. The outcome says whether another is needed.
     pub(super) fn restore_account(&mut self, actor: &RemoteActor) -> Result<Performed, Refusal> {
-        let (commit, user) = (&mut self.commit, remote_id(&actor.uri));
+        let commit = &mut self.commit;
+        let user = remote_id(&actor.uri);
         if commit.meta().version < capability::FULL_FEDERATION {
             return Err(Reason::OldCluster.into());
         }
         commit.shorten_dependencies()?;
         let remaining = restoration::remaining(View::new(&commit.rows, &commit.meta().vector), user, actor);
-        let (has_more, before, mut accepted) =
-            (remaining.len() > limits::DELETED_AT_ONCE, commit.meta().entries(), None);
+        let has_more = remaining.len() > limits::DELETED_AT_ONCE;
+        let before = commit.meta().entries();
+        let mut accepted = None;
         for (owner, record) in remaining.into_iter().take(limits::DELETED_AT_ONCE) {
             let former = reach::former_follower(&commit.rows, owner, &record, commit.wall);
             for (owner, record) in former.into_iter().chain([(owner, record)]) {

@@ -26,7 +26,8 @@ use gaggle_protocol::model::text::{fold, has_word, stored_fold, tag_key, terms};
 /// `after`.
 pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryResponse {
     let view = viewer.view;
-    let (folded, after) = (fold(text), after.to_ascii_lowercase());
+    let folded = fold(text);
+    let after = after.to_ascii_lowercase();
     let mut found: Vec<(String, UserId)> = Vec::new();
     for (name, user) in candidates(view.rows, text, &after).filter(|(name, user)| is_meant(view, &folded, name, *user))
     {

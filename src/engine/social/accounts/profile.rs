@@ -103,7 +103,8 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
 
 /// The profile of a suspended or deleted account, with nothing but its name.
 pub(crate) fn blank(view: View<'_>, user: UserId) -> Option<Profile> {
-    let ((since, _), name) = (view.registration(user)?, names::shown_or_id(view.rows, user));
+    let (since, _) = view.registration(user)?;
+    let name = names::shown_or_id(view.rows, user);
     let remote = remote::actor(view.rows, user)
         .map(|actor| Box::new(RemoteProfile { uri: actor.uri, ..RemoteProfile::default() }));
     Some(build!(Profile { user, name, remote, since: since.hlc, suspended: Some(true), ..Profile::default() }))
@@ -119,7 +120,8 @@ fn successor(view: View<'_>, profile: &Profile) -> Option<UserId> {
 }
 
 fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
-    let (view, is_own) = (viewer.view, user == viewer.user);
+    let view = viewer.view;
+    let is_own = user == viewer.user;
     let (since, registration) = view.registration(user)?;
     let remote = registration.is_remote().then(|| Box::new(remote::profile(view.rows, user).unwrap_or_default()));
     let locked =
@@ -134,7 +136,8 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     let knows_all = counts.private_posts == 0 || knows_private_posts(viewer, user);
     let addressed = || if viewer.scope == Scope::All { counter.private_posts_to(user, viewer.user) } else { 0 };
     let picture = |collection| Some(Box::new(view.value(user, collection, &RecordKey::Own).get::<Attachment>()?.files));
-    let (about, preferences) = (view.text(user, Collection::About), view.text(user, Collection::Preferences));
+    let about = view.text(user, Collection::About);
+    let preferences = view.text(user, Collection::Preferences);
     let mut extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get::<ProfileExtras>();
     if let Some(extras) = extras.as_mut().filter(|_| !is_own) {
         extras.attribution_domains.clear();
@@ -206,7 +209,8 @@ fn is_activity(viewer: &Viewer<'_>, item: &Item) -> bool {
 /// The timestamp of an account's newest post or boost that the viewer may know of.
 pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
     let before = |end| Merged::new(viewer.view, &[Source::all(Topic::By(author))], end);
-    let (mut items, derived) = (before(None), LazyCell::new(|| Derived::open(viewer.view.rows)));
+    let mut items = before(None);
+    let derived = LazyCell::new(|| Derived::open(viewer.view.rows));
     loop {
         let item = items.next()?;
         if is_activity(viewer, &item) {

@@ -39,7 +39,8 @@ pub(crate) fn unranked<'a>(rows: &dyn Rows, newcomers: Newcomers<'a>) -> Option<
 
 /// One page of the directory. Accounts that have never posted come last among the active ones, the newest first.
 pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limit: u32) -> QueryResponse {
-    let (offset, limit) = (to_usize(offset), to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
+    let offset = to_usize(offset);
+    let limit = to_usize(limit).min(limits::ANSWER_PEOPLE_MAX);
     let end = offset.saturating_add(limit);
     let all = || newest(viewer.view.rows).filter(|user| is_discoverable(viewer, *user));
     let ranked: Vec<UserId> = match order {

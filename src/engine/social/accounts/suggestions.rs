@@ -26,8 +26,10 @@ const UNINDEXED_FOLLOWS_MAX: usize = 200;
 /// Discoverable accounts that the viewer has no relation with: first those that the viewer's followees follow, then those with
 /// the most followers, then the newest. An established site neither suggests newcomers nor counts them as followers.
 pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
-    let (view, me) = (viewer.view, viewer.user);
-    let (derived, limit) = (Derived::open(view.rows), to_usize(limit).min(limits::ANSWER_PEOPLE_MAX));
+    let view = viewer.view;
+    let me = viewer.user;
+    let derived = Derived::open(view.rows);
+    let limit = to_usize(limit).min(limits::ANSWER_PEOPLE_MAX);
     let friends = followed_by_followees(viewer, derived);
     let friends_of =
         |user: &UserId| friends.get(user).copied().filter(|_| viewer.may_know_follow([*user; 2])).unwrap_or(0);
@@ -52,9 +54,11 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
     } else {
         candidates.extend(ranking::newest(view.rows));
     }
-    let (mut ranked, counter) = (Vec::from_iter(candidates), Counter::new(view.rows));
+    let mut ranked = Vec::from_iter(candidates);
+    let counter = Counter::new(view.rows);
     ranked.sort_by_cached_key(|user| {
-        let (all, key) = (counter.followers(*user), RecordKey::Account(*user));
+        let all = counter.followers(*user);
+        let key = RecordKey::Account(*user);
         let followers =
             newcomers.as_ref().map_or(all, |newcomers| newcomers.discount_owners(all, Collection::Follow, &key));
         Reverse((friends_of(user), followers, names::registration(view.rows, *user).map(|(at, _)| at)))
@@ -66,7 +70,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, limit: u32) -> QueryResponse {
 
 /// How many of the viewer's followees follow each account, except those that hide their follows.
 fn followed_by_followees(viewer: &Viewer<'_>, derived: Option<Derived<'_>>) -> BTreeMap<UserId, u32> {
-    let (rows, follows, hidden) = (viewer.view.rows, Follows::new(viewer.view), Hidden::new(viewer.view.rows));
+    let rows = viewer.view.rows;
+    let follows = Follows::new(viewer.view);
+    let hidden = Hidden::new(viewer.view.rows);
     let followees = |user| match derived {
         Some(derived) => Vec::from_iter(derived.ids(Index::Keys(user, Collection::Follow))),
         None => {

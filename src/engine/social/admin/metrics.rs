@@ -48,7 +48,9 @@ struct Census<'a> {
 
 impl Census<'_> {
     fn series(&self, metric: Metric) -> Series {
-        let (view, accounts, follows) = (self.view, self.accounts.iter().copied(), &Follows::new(self.view));
+        let view = self.view;
+        let accounts = self.accounts.iter().copied();
+        let follows = &Follows::new(self.view);
         let registered = |user| view.registration(user).map(|(at, _)| at.hlc);
         let is_active = |user: &UserId| !moderation::is_suspended(view.rows, *user);
         let within_days = |series: Series| Series { total: series.days.values().sum(), ..series };

@@ -40,7 +40,8 @@ pub(super) fn list(view: View<'_>, selection: &Selection, range: TimeRange) -> R
         let cursor = all.iter().map(|(place, _)| *place).find(|(_, stored)| *stored == at);
         move |is_member| cursor.unwrap_or((is_member, at))
     };
-    let (before, after) = (range.before.map(bound), range.after.map(bound));
+    let before = range.before.map(bound);
+    let after = range.after.map(bound);
     all.retain(|&(place @ (is_member, _), _)| {
         before.is_none_or(|before| place < before(is_member)) && after.is_none_or(|after| place > after(is_member))
     });
@@ -75,7 +76,8 @@ fn candidates<'a>(
 ) -> Box<dyn Iterator<Item = (Hlc, UserId)> + 'a> {
     let is_local =
         selection.origin == Some(AccountOrigin::Local) || selection.needs_addresses() || selection.needs_invite();
-    let (rows, start) = (view.rows, selection.filter.name.as_deref().unwrap_or_default());
+    let rows = view.rows;
+    let start = selection.filter.name.as_deref().unwrap_or_default();
     let members = || ranking::registered(rows, start, range);
     // No index has the names that are made from ids.
     let derived = Derived::with_shortcuts(rows).filter(|_| !start.contains('~'));

@@ -142,8 +142,10 @@ impl CaseReader<'_> {
             Selection::All => true,
             Selection::One(id) => group.ids().contains(&id),
         };
-        let (view, first) = (self.view, group.waves.first().filter(|_| is_wanted)?);
-        let (senders, actions) = (self.included(group), actions(view, group));
+        let view = self.view;
+        let first = group.waves.first().filter(|_| is_wanted)?;
+        let senders = self.included(group);
+        let actions = actions(view, group);
         let members = || senders.iter().flat_map(|(user, posts)| posts.iter().map(|at| (*at, *user)));
         let in_force = actions.iter().filter(|action| !action.is_undone);
         let is_complete = || {

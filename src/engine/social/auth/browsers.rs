@@ -57,7 +57,8 @@ fn registered_apps(rows: &dyn Rows) -> Option<Vec<(Hlc, String)>> {
 /// also names its system.
 fn is_app(name: &str, named: Hlc, apps: Option<&[(Hlc, String)]>) -> bool {
     let Some(apps) = apps else { return !name.contains(" on ") };
-    let (field, latest) = (format!(r#""name":"{name}""#), named.wall().0 + micros(REGISTRATION_LAG));
+    let field = format!(r#""name":"{name}""#);
+    let latest = named.wall().0 + micros(REGISTRATION_LAG);
     apps.iter().any(|(at, json)| at.wall().0 <= latest && json.contains(&field))
 }
 

@@ -72,7 +72,8 @@ fn index_device(keys: &mut Keys, write: LastWrite<'_>) {
 }
 
 fn last_revocation(rows: &dyn Rows, owner: UserId, device: &RecordKey) -> Option<Timestamp> {
-    let (prefix, mut found) = (records::prefix(owner, Collection::Device, device), None);
+    let prefix = records::prefix(owner, Collection::Device, device);
+    let mut found = None;
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
         found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, _)| at);
         if found.is_some() { Walk::Stop } else { Walk::On }

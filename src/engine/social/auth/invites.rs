@@ -98,7 +98,8 @@ pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Re
 
 /// The accounts that registered, or added a key, by a request with this id.
 fn used_by(view: View<'_>, id: &RequestId) -> Vec<UserId> {
-    let (prefix, mut found) = (keys::all_requests(id), Vec::new());
+    let prefix = keys::all_requests(id);
+    let mut found = Vec::new();
     view.rows.ascend(Table::Requests, &prefix, &keys::end(&prefix), &mut |key, row| {
         let row = rows::decode::<RequestRow<Payload>>(row);
         let is_held = row.is_some_and(|row| row.first_in(view.upto).is_some());
@@ -122,7 +123,8 @@ pub(crate) fn open(view: View<'_>, now: Wall) -> Vec<OpenInvite> {
         let RecordKey::Id(id) = key else { return None };
         let (at, row) =
             invite(view.rows, id).filter(|(at, row)| row.is_valid_at(dates::of(view.rows, at.hlc), INVITE_MAX, now))?;
-        let (terms, until) = (value.get::<InviteTerms>()?, row.record.value.into_text()?.as_str().parse().ok()?);
+        let terms = value.get::<InviteTerms>()?;
+        let until = row.record.value.into_text()?.as_str().parse().ok()?;
         let uses = u32::try_from(used_by(view, &invite_id(id)).len()).ok().filter(|uses| *uses < terms.max_uses)?;
         (!issuers::is_invite_void(view, id)).then_some(OpenInvite {
             id,

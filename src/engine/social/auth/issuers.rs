@@ -80,8 +80,10 @@ fn issuer(view: View<'_>, collection: Collection, key: UserId) -> Option<(UserId
 /// The events of an action around a timestamp, the nearest first.
 fn events_near(view: View<'_>, at: Hlc, action: &str) -> impl Iterator<Item = (Hlc, Event)> {
     let distance = Hlc::at(Wall(micros(EVENT_DISTANCE_MAX))).0;
-    let (after, before) = (Some(Hlc(at.0.saturating_sub(distance))), Some(Hlc(at.0.saturating_add(distance))));
-    let (range, mut found) = (build!(TimeRange { before, after, from_oldest: true, ..TimeRange::ALL }), Vec::new());
+    let after = Some(Hlc(at.0.saturating_sub(distance)));
+    let before = Some(Hlc(at.0.saturating_add(distance)));
+    let range = build!(TimeRange { before, after, from_oldest: true, ..TimeRange::ALL });
+    let mut found = Vec::new();
     journal::walk(view, Collection::AuditLog, range, &mut |item, record| {
         let event = record.value.get::<Event>().filter(|event| event.action == action);
         found.extend(event.map(|event| (item.timestamp.hlc, event)));

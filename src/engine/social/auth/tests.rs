@@ -29,7 +29,8 @@ fn site() -> Host {
 }
 
 fn operate(host: &mut Host, op: Operation) {
-    let (id, rules) = (host.fresh_id().parse().unwrap(), host.rules.clone());
+    let id = host.fresh_id().parse().unwrap();
+    let rules = host.rules.clone();
     let request = OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All);
     let outcome = host.write(Write::Operation(request));
     assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
@@ -54,7 +55,8 @@ fn on_a_private_site_no_error_reveals_whether_a_name_exists() {
             Operation::set_account(Collection::Suspend, name, Value::On),
         ];
         probes.map(|op| {
-            let (id, rules) = (host.fresh_id().parse().unwrap(), host.rules.clone());
+            let id = host.fresh_id().parse().unwrap();
+            let rules = host.rules.clone();
             let request = OperationRequest::from_parts(key(ANONYMOUS), id, op, rules, Scope::All);
             let outcome = host.write(Write::Operation(OperationRequest { readers: Readers::People, ..request }));
             let WriteOutcome::Request(result) = outcome else { panic!("not a result") };

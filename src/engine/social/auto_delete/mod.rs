@@ -90,7 +90,8 @@ fn policy(view: View<'_>, user: UserId) -> Option<(Policy, Wall)> {
 }
 
 fn clocks(view: View<'_>, after: Option<UserId>) -> Vec<(UserId, Wall)> {
-    let (prefix, mut found) = (RecordKey::Own.subject(Collection::AutoDelete), Vec::new());
+    let prefix = RecordKey::Own.subject(Collection::AutoDelete);
+    let mut found = Vec::new();
     let from = after.map_or_else(|| prefix.clone(), |user| keys::end(&[&prefix[..], &user.0].concat()));
     view.rows.ascend(Table::SettingsBySubject, &from, &keys::end(&prefix), &mut |key, _| {
         let user = key.get(prefix.len()..).and_then(keys::parse_user);
@@ -111,11 +112,13 @@ fn expired(view: View<'_>, user: UserId, from: Hlc, now: Wall) -> Expired {
 /// What a policy removes at the time `now`, among the next posts and boosts.
 fn select(view: View<'_>, user: UserId, from: Hlc, policy: &Policy, now: Wall) -> Expired {
     let cutoff = Wall(now.0.saturating_sub(micros(DAY).saturating_mul(policy.days.into())));
-    let (viewer, mut calendar) = (Viewer::new(view, user, Scope::All), calendar::load(view.rows));
+    let viewer = Viewer::new(view, user, Scope::All);
+    let mut calendar = calendar::load(view.rows);
     // A clock that was behind has made posts look old.
     calendar.0.retain(|correction| correction.is_retroactive);
     let mut items = Merged::rising(view, &[Source::all(Topic::By(user))], from).peekable();
-    let (mut found, mut scanned) = (Expired::default(), 0);
+    let mut found = Expired::default();
+    let mut scanned = 0;
     while let Some(item) = items.next_if(|item| calendar.date(item.timestamp.hlc) < cutoff) {
         if scanned >= SCAN_MAX || found.posts.len() + found.boosts.len() >= limits::COMMAND_ITEMS_MAX {
             found.next = Some(item.timestamp.hlc);

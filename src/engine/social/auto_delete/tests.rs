@@ -34,7 +34,8 @@ fn select(host: &Host, now: Wall) -> Expired {
 #[test]
 fn a_post_expires_only_if_both_clocks_agree() {
     let mut host = with_policy();
-    let (post, start) = (host.publish(ANN, new_post(Visibility::Public, "hello")), host.wall);
+    let post = host.publish(ANN, new_post(Visibility::Public, "hello"));
+    let start = host.wall;
     let hour = |hours: u64| Wall(start.0 + hours * micros(DAY) / 24);
     assert_eq!(select(&host, hour(10_000)), Expired::default());
     tick(&mut host, hour(167));
@@ -69,7 +70,8 @@ fn a_delayed_policy_causes_a_job_and_deletes_once_its_own_clock_has_passed_the_d
     let post = host.publish(ANN, new_post(Visibility::Public, "hello"));
     host.wall.0 += 8 * micros(DAY);
     let (earlier, _) = policy(View::of_all(&host.rows), user(ANN)).unwrap();
-    let (until, never) = (Wall(host.wall.0 + micros(DAY) + 1_000), Wall(u64::MAX));
+    let until = Wall(host.wall.0 + micros(DAY) + 1_000);
+    let never = Wall(u64::MAX);
     let delayed = Policy { saved: host.wall, ..earlier }.delayed(until);
     host.run(ANN, Operation::set_own(Collection::AutoDelete, Value::of(&delayed)));
     tick(&mut host, Wall(until.0 - 2));

@@ -76,7 +76,9 @@ impl State {
     }
 
     pub(super) fn into_view(self, view: View<'_>) -> BulkView {
-        let (is_finished, is_undone, total) = (self.next().is_none(), self.undo.is_some(), self.action.total);
+        let is_finished = self.next().is_none();
+        let is_undone = self.undo.is_some();
+        let total = self.action.total;
         let done = self.next().map_or(total, |(_, position)| position);
         let kept = u32::try_from(self.kept(view).len()).ok().filter(|kept| *kept > 0);
         BulkView { id: self.id, order: self.action.order, total, done, is_undone, is_finished, kept }

@@ -81,7 +81,8 @@ struct Part<'a> {
 
 impl Part<'_> {
     fn handle(&mut self, mut accounts: Vec<UserId>) {
-        let (view, state) = (self.view, self.state);
+        let view = self.view;
+        let state = self.state;
         let by =
             state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(state.action.order.by, |(_, undo)| undo.by);
         let fits = |user| names::registration(view.rows, user).is_some() == state.sanction().is_some();
@@ -133,7 +134,8 @@ impl Part<'_> {
     }
 
     fn impose(&mut self, collection: Collection, user: UserId) {
-        let (rows, history) = (self.view.rows, History::load(self.view.rows, collection, user));
+        let rows = self.view.rows;
+        let history = History::load(self.view.rows, collection, user);
         if matches!(self.later_decision(&history), Some(Step::Lift(_)))
             || moderation::check_not_deleted(rows, user).is_err()
         {
@@ -162,7 +164,8 @@ impl Part<'_> {
 
     /// Revokes the steps of all undone actions.
     fn revoke(&mut self, collection: Collection, user: UserId) {
-        let (view, key) = (self.view, RecordKey::Account(user));
+        let view = self.view;
+        let key = RecordKey::Account(user);
         if records::is_on(view.rows, operator_id(), Collection::DeletionOrder, &key) {
             return;
         }
@@ -195,7 +198,8 @@ impl Part<'_> {
 
     /// Resolves the open reports about these accounts, except legal ones. The undo reopens those that nobody has changed since.
     fn reports(&mut self, accounts: &[UserId]) {
-        let (view, mut keys) = (self.view, Vec::new());
+        let view = self.view;
+        let mut keys = Vec::new();
         journal::walk(view, Collection::Report, TimeRange::ALL, &mut |item, record| {
             if let (RecordKey::Id(key), Some(report)) = (&record.key, record.value.get::<Report>())
                 && accounts.contains(&report.account)

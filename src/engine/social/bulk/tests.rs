@@ -48,7 +48,8 @@ fn suspended(host: &Host, accounts: &[UserId]) -> Vec<UserId> {
 
 /// Two hosts that hold the order to suspend three parts of accounts, of which the first is done.
 fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
-    let (mut first, mut second) = (site(), current("b", None));
+    let mut first = site();
+    let mut second = current("b", None);
     let accounts = Vec::from_iter((0..210).map(|number| {
         let name = format!("spam{number}");
         first.meet(Remote(&name));
@@ -64,7 +65,8 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
 
 #[test]
 fn an_undo_leaves_earlier_and_later_sanctions() {
-    let (mut host, all) = (site(), [user(ANN), user(BOB), EVE.id(), user(CAT), FAY.id()]);
+    let mut host = site();
+    let all = [user(ANN), user(BOB), EVE.id(), user(CAT), FAY.id()];
     suspend(&mut host, user(ANN), Value::On);
     let first = host.order_bulk(None, Measure::Suspend, &all);
     finish(&mut host);

@@ -26,14 +26,16 @@ use gaggle_protocol::model::record::operator_id;
 /// Checks the trees of the posts from a key on. Returns where to continue.
 pub(super) fn rebuild(commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
     let (candidates, next) = candidates(&commit.rows, from);
-    let (mut whole, mut work) = (BTreeSet::new(), 0);
+    let mut whole = BTreeSet::new();
+    let mut work = 0;
     for (key, post) in candidates {
         if work >= limits::COMPACTION_SCAN_ROWS {
             return Some(key);
         }
         // This only counts: a post is always checked completely.
         let rows = Limited::new(&commit.rows, usize::MAX);
-        let (rebuilt, mut stored) = (rebuild_for(&rows, &post, &mut whole), Vec::new());
+        let rebuilt = rebuild_for(&rows, &post, &mut whole);
+        let mut stored = Vec::new();
         work += usize::MAX - rows.left();
         for (hash, node) in rebuilt {
             let (request, record) = exclusion_tree::to_record(hash, &node);
@@ -53,7 +55,9 @@ type Candidate = (Vec<u8>, PostId);
 
 /// The candidates among the next rows, and where to continue.
 fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>) {
-    let (mut found, mut scanned, mut next) = (Vec::new(), 0, None);
+    let mut found = Vec::new();
+    let mut scanned = 0;
+    let mut next = None;
     if posts::restricted_count(rows) > 0 {
         rows.ascend(Table::Posts, from, &[], &mut |key, row| {
             if let Some(((_, author), row)) = keys::parse_listed(key).zip(PostRow::decode(row))

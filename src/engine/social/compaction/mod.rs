@@ -166,7 +166,9 @@ impl CompactionStep {
 
     /// Truncates the log towards the first removed secret from a key on. Returns where to continue.
     fn erase_from_log(&self, commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
-        let (mut scanned, mut next, mut secret) = (0, None, None);
+        let mut scanned = 0;
+        let mut next = None;
+        let mut secret = None;
         commit.rows.ascend(Table::Log, from, &[], &mut |key, bytes| {
             scanned += 1;
             secret = entry::parse(bytes).ok().filter(|entry| {
@@ -190,8 +192,10 @@ type Candidate = (Vec<u8>, UserId, Collection);
 
 /// The candidates among the next rows, and where to continue.
 fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>) {
-    let (mut found, mut previous) = (Vec::<Candidate>::new(), Vec::new());
-    let (mut scanned, mut next) = (0, None);
+    let mut found = Vec::<Candidate>::new();
+    let mut previous = Vec::new();
+    let mut scanned = 0;
+    let mut next = None;
     rows.ascend(Table::Settings, from, &[], &mut |key, row| {
         let prefix = &key[..key.len().saturating_sub(keys::TIMESTAMP)];
         let Some((owner, subject)) = prefix.split_first_chunk() else { return Walk::On };

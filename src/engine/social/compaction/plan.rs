@@ -83,7 +83,10 @@ pub(super) struct History {
 impl History {
     /// Reads the writes whose keys have this prefix. Every host holds `stable`, and records expire by `measured`.
     pub(super) fn load(rows: &dyn Rows, prefix: &[u8], now: Wall, measured: Wall, stable: &VersionVector) -> Self {
-        let (mut writes, mut settled, mut expired, mut ended) = (Vec::new(), 0, 0, None);
+        let mut writes = Vec::new();
+        let mut settled = 0;
+        let mut expired = 0;
+        let mut ended = None;
         let expiry = Wall(measured.0.saturating_sub(micros(limits::TRANSIENT_LIFETIME)));
         let horizon = Hlc::at(request_age::horizon(now));
         rows.ascend(Table::Settings, prefix, &keys::end(prefix), &mut |key, row| {

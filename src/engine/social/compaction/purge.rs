@@ -19,7 +19,9 @@ use gaggle_protocol::model::posts::post::PostId;
 pub(super) fn step(commit: &mut Commit<'_, Payload>, from: &[u8], held: &VersionVector) -> Option<Vec<u8>> {
     let calendar = calendar::load(&commit.rows);
     let is_old = |hlc| calendar.date(hlc).0.saturating_add(micros(limits::DELETED_TEXT_KEPT)) <= commit.wall.0;
-    let (mut scanned, mut next, mut cut) = (0, None, VersionVector::new());
+    let mut scanned = 0;
+    let mut next = None;
+    let mut cut = VersionVector::new();
     commit.rows.ascend(Table::Log, from, &[], &mut |key, bytes| {
         let Ok(entry) = entry::parse::<Payload>(bytes) else { return Walk::On };
         let origin = entry.id.origin;

@@ -28,7 +28,8 @@ pub(super) fn first_read(rows: &dyn Rows, owner: UserId, collection: Collection,
         return None;
     }
     let next_item = |source: &Source| {
-        let ((table, list), mut found) = (source.place(), None);
+        let (table, list) = source.place();
+        let mut found = None;
         rows.ascend(table, &[&list[..], &keys::timestamp_of(first)].concat(), &keys::end(&list), &mut |key, _| {
             found = keys::clock(&key[list.len()..]);
             Walk::Stop

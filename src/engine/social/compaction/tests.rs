@@ -313,7 +313,9 @@ fn ids_of_one_millisecond_expire_in_bounded_steps() {
 
 /// The posts of Bob's home stream from the beginning.
 fn streamed(host: &Host) -> Vec<RequestId> {
-    let (kind, readers, scope) = (StreamKind::Home, Readers::Everybody, Scope::All);
+    let kind = StreamKind::Home;
+    let readers = Readers::Everybody;
+    let scope = Scope::All;
     let stream =
         StreamSubscription { is_for_app: false, feed: FeedId(1), user: user(BOB), account: None, kind, readers, scope };
     let (steps, _) = advance_streams(&host.rows, &VersionVector::new(), &host.store_state().vector, &[stream]);
@@ -401,7 +403,9 @@ fn heal(hosts: &mut [Host; 3]) {
 
 /// The hosts after some events. `maintain` gets a host's index and a random number.
 fn play(events: &[Event], maintain: impl Fn(&mut [Host; 3], usize, usize)) -> [Host; 3] {
-    let (mut hosts, mut sent, mut now) = (cluster(), Vec::new(), NOW);
+    let mut hosts = cluster();
+    let mut sent = Vec::new();
+    let mut now = NOW;
     for (index, &(what, host, op, detail)) in events.iter().enumerate() {
         now += DAY / 3;
         hosts.iter_mut().for_each(|host| host.wall.0 = now);
@@ -467,7 +471,8 @@ proptest! {
         }
         let mut entries: Vec<_> = hosts.iter().flat_map(|host| host.rows.table(Table::Log)).enumerate().collect();
         entries.sort_by_cached_key(|(index, _)| *blake3::keyed_hash(&seed, &index.to_le_bytes()).as_bytes());
-        let (mut shuffled, mut trim) = (Tables::default(), Hlc::ZERO);
+        let mut shuffled = Tables::default();
+let mut trim = Hlc::ZERO;
         for (_, (_, bytes)) in entries {
             let entry = entry::decode::<Payload>(&bytes).unwrap();
             merge::apply(&mut Digested::new(&mut shuffled, Table::Posts), &mut trim, &entry);

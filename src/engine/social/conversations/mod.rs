@@ -40,11 +40,13 @@ const HIDDEN_MESSAGES_MAX: usize = 100;
 /// The viewer's conversations whose position is before a timestamp, the most recent first.
 pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
     let mut reader = Reader::new(viewer, Filter::Messages);
-    let (limit, mut seen, mut found) =
-        (to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)), BTreeSet::new(), Vec::new());
+    let limit = to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX));
+    let mut seen = BTreeSet::new();
+    let mut found = Vec::new();
     let is_on_page = |one: &Conversation| before.is_none_or(|before| one.position() < before);
     let derived = Derived::open(viewer.view.rows);
-    let (mut all, mut ids) = (derived.map(|derived| derived.ids(Index::Conversations(viewer.user))), Vec::new());
+    let mut all = derived.map(|derived| derived.ids(Index::Conversations(viewer.user)));
+    let mut ids = Vec::new();
     let messages =
         Merged::new(viewer.view, &[Source::all(Topic::Direct(viewer.user))], before.and_then(Timestamp::first_of));
     for (scanned, item) in (1..).zip(messages) {
@@ -86,7 +88,8 @@ pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
 
 /// A conversation, unless the viewer sees none of its messages or has removed it since the last one.
 fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
-    let (view, user) = (reader.viewer.view, reader.viewer.user);
+    let view = reader.viewer.view;
+    let user = reader.viewer.user;
     let viewer = reader.viewer;
     // All messages have the same participants, so the scan stops at the first message if the viewer is not among them.
     // Exclusions differ between messages, and are ignored for this check.
@@ -97,8 +100,10 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let record = |collection| view.record(user, collection, &RecordKey::Id(id.0));
     let marker =
         |collection| record(collection).and_then(|(at, row)| Some((at.hlc, row.record.value.get::<Marker>()?.upto)));
-    let (read, removed) = (marker(Collection::ConversationRead), marker(Collection::ConversationRemoved));
-    let (moved, sent) = (record(Collection::LateConversation).map(|(at, _)| at.hlc), last.timestamp.hlc);
+    let read = marker(Collection::ConversationRead);
+    let removed = marker(Collection::ConversationRemoved);
+    let moved = record(Collection::LateConversation).map(|(at, _)| at.hlc);
+    let sent = last.timestamp.hlc;
     let lacks_last = |marker: Option<(Hlc, Hlc)>| marker.is_none_or(|(_, upto)| sent > upto);
     let lacks_late = |marker: Option<(Hlc, Hlc)>| moved > marker.map(|(at, _)| at);
     // A marker at zero marks the conversation as unread, even if its last message is the viewer's own.

@@ -111,7 +111,8 @@ fn a_revocation_ends_earlier_codes_and_the_last_device_stays() {
 
 #[test]
 fn a_limit_counts_the_records_that_exist() {
-    let (mut site, max) = (Site::new(limits::VERSION_10, 1), limits::FEATURED_TAGS_MAX);
+    let mut site = Site::new(limits::VERSION_10, 1);
+    let max = limits::FEATURED_TAGS_MAX;
     let feature = |number: usize, value| {
         Operation::set(Collection::FeaturedTag, RecordKey::Tag(format!("tag{number}").parse().unwrap()), value)
     };

@@ -118,8 +118,10 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
     for value in [Value::On, Value::Off].into_iter().cycle().take(21) {
         host.run(ANN, boost(value));
     }
-    let (by_log, mut by_snapshot) = (replica_of(&host), Host::new("c", NOW));
-    let (chunk, vector) = (snapshot::read_chunk(&host.rows, &[], usize::MAX), host.store_state().vector);
+    let by_log = replica_of(&host);
+    let mut by_snapshot = Host::new("c", NOW);
+    let chunk = snapshot::read_chunk(&host.rows, &[], usize::MAX);
+    let vector = host.store_state().vector;
     by_snapshot.write(Write::Snapshot(snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector }));
     for other in [by_log, by_snapshot] {
         assert_eq!(other.rows.table(Table::Topics), host.rows.table(Table::Topics));
@@ -157,7 +159,8 @@ fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arri
     host.rules = AdmissionRules::of_import();
     host.run(ANN, dated_record(mark(Collection::Boost, &boosted)));
     for limit in [1, 9, 1, 2] {
-        let (mut since, mut found) = (start.clone(), Vec::new());
+        let mut since = start.clone();
+        let mut found = Vec::new();
         for _ in 0..6 {
             let query =
                 build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) });
@@ -183,7 +186,8 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
         host.request(ANN, taken, Operation::Post(public(THEN - 5_000, "here"))).unwrap();
         let post = PostId { author: user(ANN), request: id.parse().unwrap() };
         let Operation::Revision(revision) = Operation::delete(post.clone()) else { panic!() };
-        let (at, write) = (Hlc::at(Wall(THEN + 9)), DatedWrite::Tombstone(revision));
+        let at = Hlc::at(Wall(THEN + 9));
+        let write = DatedWrite::Tombstone(revision);
         let delete =
             Operation::Dated(build!(Dated { post_created: Some(Wall(THEN)), ..Dated::from_parts(at, write) }).into());
         assert_eq!(refused(host.try_run(ANN, delete.clone())), ErrorCode::IdReused);
@@ -209,7 +213,8 @@ fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
     let mut host = upgraded_club();
     host.write(Write::RaiseVersion(limits::VERSION_10));
     host.rules = AdmissionRules::of_import();
-    let (native, hashed) = (new_post(Visibility::Public, "native"), format!("app-{}", user(ANN)));
+    let native = new_post(Visibility::Public, "native");
+    let hashed = format!("app-{}", user(ANN));
     for (id, post, deleted, is_same) in [
         ("native", native.clone(), NOW + 9_000_000, false),
         ("later", public(THEN, "later"), THEN - 5_000, false),

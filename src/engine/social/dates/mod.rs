@@ -44,7 +44,8 @@ pub(crate) fn due_correction(rows: &dyn Rows, newest: Hlc, now: Wall) -> Option<
 /// redate the site's history. A jump leaves a gap: the site is older than `now`, and the posts after `now` are further from
 /// it than from each other.
 fn shows_jump(rows: &dyn Rows, calendar: &Calendar, newest: Hlc, now: Wall) -> bool {
-    let (mut first, mut is_older) = (newest, false);
+    let mut first = newest;
+    let mut is_older = false;
     let future = calendar.timestamp(Wall(now.0.saturating_add(micros(limits::DATE_LEAD_MAX))));
     rows.ascend(Table::Posts, &keys::timestamp_of(future), &[], &mut |key, _| {
         first = keys::clock(key).unwrap_or(first);

@@ -18,7 +18,8 @@ pub(crate) const REQUEST: &str = "expired-by-retention";
 
 /// The oldest posts, as far as they have expired and no trim can reach them.
 pub(crate) fn expired(rows: &dyn Rows, keep: &RetentionLimits, now: Wall) -> Vec<PostId> {
-    let (mut calendar, mut found) = (calendar::load(rows), Vec::new());
+    let mut calendar = calendar::load(rows);
+    let mut found = Vec::new();
     if calendar.0.is_empty() {
         return found;
     }

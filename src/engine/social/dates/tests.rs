@@ -62,7 +62,8 @@ fn exported(host: &Host) -> Vec<Wall> {
 
 #[test]
 fn ids_rise_and_dates_are_exact_until_the_clock_has_caught_up_and_after() {
-    let (mut host, mut expected) = (corrected(|_| {}), vec![Wall(NOW)]);
+    let mut host = corrected(|_| {});
+    let mut expected = vec![Wall(NOW)];
     for later in [1_000, HOUR, 9 * DAY, 10 * DAY + HOUR / 2, 11 * DAY] {
         host.wall = Wall(NOW + later);
         host.publish(ANN, public("later"));
@@ -137,7 +138,9 @@ fn a_job_that_a_fast_clock_stored_runs_on_time() {
     let host = corrected(|wrong| {
         let job = Job::new(Task::DeleteAccount(user(DAN)), Wall(wrong.wall.0 + HOUR));
         let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(&job));
-        let (key, id, rules) = (operator_key(), job.task.enqueue_id(), wrong.rules.clone());
+        let key = operator_key();
+        let id = job.task.enqueue_id();
+        let rules = wrong.rules.clone();
         wrong.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
     });
     let held = host.store_state().vector;

@@ -219,7 +219,8 @@ impl Page<'_> {
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
             // An older reader would reject these.
-            (change.audience, change.exclusions) = (None, None);
+            change.audience = None;
+            change.exclusions = None;
             change.parent.take_if(|id| !self.viewer.may_know_stored_post(id));
         }
         // A post that retention has forgotten may have been restricted.
@@ -272,7 +273,8 @@ impl Page<'_> {
     }
 
     fn read_log(&mut self, cursor: &mut ExportCursor) {
-        let (view, from) = (self.viewer.view, cursor.held.clone());
+        let view = self.viewer.view;
+        let from = cursor.held.clone();
         for record in LogReader::between(view.rows, &from, view.upto) {
             self.scanned += 1;
             let new = entry::decode(&record.bytes).ok().filter(|entry| self.is_new(entry, &cursor.held));

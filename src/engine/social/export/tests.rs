@@ -53,7 +53,8 @@ impl Host {
             }
             Payload::Trim(_) => panic!("not exported"),
         };
-        let (key, id) = (line.key.unwrap_or_else(operator_key), line.request.clone());
+        let key = line.key.unwrap_or_else(operator_key);
+        let id = line.request.clone();
         let write = Write::Request(WriteRequest { key, id, op, rules: AdmissionRules::of_import() });
         let WriteOutcome::Request(result) = self.write(write) else { panic!("not the outcome of a request") };
         result
@@ -152,7 +153,8 @@ fn a_second_import_does_not_replay_lines_that_had_no_effect() {
     for value in [Value::Off, Value::Text("I am ann".parse().unwrap())] {
         from.ask(1, WriteOp::set_own(Setting::About, value));
     }
-    let (lines, mut host) = (from.export(ExportCursor::default()), Host::new("b", 1 << 50));
+    let lines = from.export(ExportCursor::default());
+    let mut host = Host::new("b", 1 << 50);
     let [first, second] = [(); 2].map(|()| {
         lines.iter().for_each(|line| drop(host.import(line)));
         host.store_state().vector
@@ -163,7 +165,8 @@ fn a_second_import_does_not_replay_lines_that_had_no_effect() {
 
 #[test]
 fn an_import_keeps_the_date_of_an_existing_follow() {
-    let (mut there, mut here) = (three_users(), three_users());
+    let mut there = three_users();
+    let mut here = three_users();
     here.post(2, "hello");
     there.leave(1, "bob");
     there.try_ask(1, "elsewhere", WriteOp::join("bob")).unwrap();
@@ -174,7 +177,8 @@ fn an_import_keeps_the_date_of_an_existing_follow() {
 #[test]
 fn a_contested_name_keeps_its_owner_after_an_import() {
     for (owner, other) in [(1, 2), (2, 1)] {
-        let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+        let mut a = Host::new("a", 1_000);
+        let mut b = Host::new("b", 2_000);
         a.register(owner, "zoe");
         b.register(other, "zoe");
         b.pull(&a);
@@ -246,7 +250,8 @@ fn an_import_keeps_both_posts_if_their_ids_collide() {
 fn only_an_import_may_use_an_expired_request_id() {
     let mut host = Host::new("a", 1_800_000_000_000_000);
     host.register(1, "ann");
-    let (id, op) = ("064gkndciprknf6emc10j6k0as", WriteOp::post("old".parse().unwrap()));
+    let id = "064gkndciprknf6emc10j6k0as";
+    let op = WriteOp::post("old".parse().unwrap());
     assert_eq!(host.try_ask(1, id, op.clone()).unwrap_err().code, ErrorCode::TooOld);
     host.rules.source = Source::Import;
     assert!(host.try_ask(1, id, op).is_ok());

@@ -58,7 +58,8 @@ pub(crate) fn holds(
     payload: &Payload,
     addressed: impl Iterator<Item = UserId>,
 ) -> Vec<(UserId, RequestId, Payload)> {
-    let (mut accounts, mut posts) = (BTreeSet::from_iter(addressed), BTreeSet::new());
+    let mut accounts = BTreeSet::from_iter(addressed);
+    let mut posts = BTreeSet::new();
     if let Payload::Record(Record { collection, key, value, .. }) = payload {
         match (collection, key) {
             // Nobody has asked for it, and it expires with its post.
@@ -87,7 +88,8 @@ pub(super) fn unneeded_profile(rows: &dyn Rows, user: UserId) -> Option<Vec<Requ
         return None;
     }
     // A hold is a record too.
-    let (mut ids, mut is_needed) = (Vec::new(), false);
+    let mut ids = Vec::new();
+    let mut is_needed = false;
     rows.ascend(Table::Settings, &user.0, &keys::end(&user.0), &mut |_, row| {
         match rows::decode::<RecordRow>(row).filter(|row| is_profile(row.record.collection)) {
             Some(row) => ids.push(row.cause.request),

@@ -52,7 +52,8 @@ pub(crate) struct Arrivals<'a> {
 impl<'a> Arrivals<'a> {
     pub(crate) fn load(rows: &'a dyn Rows, user: UserId, key: UserId) -> Self {
         let [activities, undos] = [Purpose::Activity, Purpose::Undo].map(|purpose| {
-            let (first, repeats) = (purpose.id(key), purpose.prefix_of_repeats(key, user).into_bytes());
+            let first = purpose.id(key);
+            let repeats = purpose.prefix_of_repeats(key, user).into_bytes();
             let mut found = Vec::from_iter(RequestRow::<Payload>::get(rows, user, &first).map(|row| (first, row)));
             rows.ascend(Table::Requests, &repeats, &keys::end(&repeats), &mut |key, row| {
                 let id = keys::parse_request(key).filter(|(owner, _)| *owner == user);
@@ -111,7 +112,8 @@ impl<'a> Arrivals<'a> {
         if self.activities.iter().any(is_renewal) && meta::version(self.rows) >= capability::INBOX_RECOVERY {
             return false;
         }
-        let (calendar, times) = (calendar::load(self.rows), self.times(Purpose::Activity));
+        let calendar = calendar::load(self.rows);
+        let times = self.times(Purpose::Activity);
         let is_retry = |first: Hlc, next: Hlc| is_within_window(calendar.date(first), calendar.date(next));
         let latest = times.iter().copied().reduce(|first, next| if is_retry(first, next) { first } else { next });
         // An undo overtakes an activity only if no attempt to deliver that has succeeded, and those end after a week.

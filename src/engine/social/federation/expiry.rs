@@ -61,7 +61,8 @@ impl<'a> Expiry<'a> {
         mut from: Option<EntryId>,
         visited: &mut VersionVector,
     ) -> (BTreeSet<Request>, Option<EntryId>) {
-        let (rows, mut expired) = (self.view.rows, BTreeSet::new());
+        let rows = self.view.rows;
+        let mut expired = BTreeSet::new();
         for _ in 0..limits::REMOTE_POSTS_SCANNED {
             let Some((entry, requests)) = erasure::next(rows, from) else { return (expired, None) };
             if entry.seq <= visited.get(entry.origin) {
@@ -92,7 +93,8 @@ impl<'a> Expiry<'a> {
 
     /// The requests that expire together with this one, or none if it stays.
     fn expiring_with(&self, user: UserId, id: RequestId, row: RequestRow<Payload>) -> Vec<Request> {
-        let (rows, post) = (self.view.rows, PostId { author: user, request: id.clone() });
+        let rows = self.view.rows;
+        let post = PostId { author: user, request: id.clone() };
         let (ids, limit) = match row.with_payload(rows, user).payload {
             Some(Payload::Record(record)) => self.of_record(user, id, &record),
             Some(Payload::Register(_)) => {
@@ -112,7 +114,8 @@ impl<'a> Expiry<'a> {
 
     /// A post and its parts, and the time before which all must be written.
     fn of_post(&self, post: &PostId) -> (Vec<RequestId>, Wall) {
-        let (rows, stays) = (self.view.rows, (Vec::new(), self.before));
+        let rows = self.view.rows;
+        let stays = (Vec::new(), self.before);
         let Some((_, row)) = posts::find(rows, post) else {
             let is_plain =
                 |row: RequestRow<Payload>| row.revisions.iter().all(|one| one.request.as_str() != OLD_EXPIRY);
@@ -134,7 +137,9 @@ impl<'a> Expiry<'a> {
 
     /// The requests that expire with a write of a record, and the time before which all must be written.
     fn of_record(&self, user: UserId, id: RequestId, record: &Record) -> (Vec<RequestId>, Wall) {
-        let (Record { collection, key, .. }, rows, stays) = (record, self.view.rows, (Vec::new(), self.before));
+        let Record { collection, key, .. } = record;
+        let rows = self.view.rows;
+        let stays = (Vec::new(), self.before);
         let Some((_, last)) = records::last(rows, user, *collection, key) else { return stays };
         let is_overwritten = last.cause.request != id;
         match (collection, key) {
@@ -169,7 +174,8 @@ impl<'a> Expiry<'a> {
     /// restore it.
     fn is_touched(&self, post: &PostId) -> bool {
         use Collection::{Bookmark, Boost, Like, Pin, Remove, Vote};
-        let (rows, key) = (self.view.rows, RecordKey::Post(post.clone()));
+        let rows = self.view.rows;
+        let key = RecordKey::Post(post.clone());
         let is_local = |user: UserId| !names::is_remote(rows, user);
         let is_marked = |collection| {
             let is_new = |(at, _): (Timestamp, _)| !self.is_before(at.hlc, self.before);

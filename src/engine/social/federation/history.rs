@@ -17,7 +17,8 @@ pub(super) fn unneeded(
     Record { collection, key, .. }: &Record,
     is_old: impl Fn(Timestamp) -> bool,
 ) -> Vec<RequestId> {
-    let (prefix, mut old) = ([&user.0[..], &key.subject(*collection)].concat(), Vec::new());
+    let prefix = [&user.0[..], &key.subject(*collection)].concat();
+    let mut old = Vec::new();
     rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
         let Some(write) = RecordRow::parse(key, row).filter(|(at, _)| is_old(*at)) else { return Walk::Stop };
         old.push(write);

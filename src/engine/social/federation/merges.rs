@@ -58,7 +58,8 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, held: &VersionVector, conf
     let mut written = BTreeSet::from_iter(conflicts.iter().map(|one| (one.user, one.subject.clone())));
     // During a snapshot, a follow may lack some of its records. A new host has told nobody anything.
     if !commit.is_whole() {
-        let (merge, is_new) = (Merge { rows: &commit.rows, held }, held.iter().next().is_none());
+        let merge = Merge { rows: &commit.rows, held };
+        let is_new = held.iter().next().is_none();
         written.retain(|record| !is_new && merge.must_wait(record));
         return defer(commit, WAITING, &written);
     }
@@ -88,7 +89,8 @@ struct Pair {
 impl Pair {
     /// The records on which the follow depends.
     fn records(self) -> [Written; 5] {
-        let (own, theirs) = (RecordKey::Account(self.followee), RecordKey::Account(self.follower));
+        let own = RecordKey::Account(self.followee);
+        let theirs = RecordKey::Account(self.follower);
         [
             (self.follower, own.subject(Collection::Follow)),
             (self.follower, own.subject(Collection::FollowActivity)),
@@ -109,7 +111,8 @@ struct Merge<'a> {
 impl Merge<'_> {
     /// The timestamps of the oldest new write of these records, and of the latest one that was held.
     fn span(self, records: &[Written]) -> (Option<Timestamp>, Option<Timestamp>) {
-        let (mut new, mut held) = (Vec::new(), Vec::new());
+        let mut new = Vec::new();
+        let mut held = Vec::new();
         for (user, subject) in records {
             for (at, row) in records::newest_writes(self.rows, *user, subject, limits::REMOTE_WRITES_SETTLED) {
                 if self.held.get(at.origin) < row.cause.entries.seq { new.push(at) } else { held.push(at) }
@@ -161,7 +164,8 @@ impl Merge<'_> {
 
 /// Tells a remote follower's server what holds now.
 fn decide_again(commit: &mut Commit<'_, Payload>, held: &VersionVector, pair: Pair) -> Result<(), EntryError> {
-    let (Pair { follower, followee }, follows) = (pair, Follows::new(View::of_all(&commit.rows)));
+    let Pair { follower, followee } = pair;
+    let follows = Follows::new(View::of_all(&commit.rows));
     if follows.is_pending(follower, followee) {
         return settle::reject_if_accepted(commit, held, follower, followee);
     }
@@ -174,7 +178,9 @@ fn decide_again(commit: &mut Commit<'_, Payload>, held: &VersionVector, pair: Pa
 
 /// Ends a follow that a later block has missed, because it arrived at a host that lagged.
 fn end_if_blocked(commit: &mut Commit<'_, Payload>, Pair { follower, followee }: Pair) -> Result<(), EntryError> {
-    let (view, key, toggle) = (View::of_all(&commit.rows), RecordKey::Account(followee), Toggle::Follow(followee));
+    let view = View::of_all(&commit.rows);
+    let key = RecordKey::Account(followee);
+    let toggle = Toggle::Follow(followee);
     let block = Record::from_parts(Collection::Block, RecordKey::Account(follower), Value::On);
     let follow = view.record(follower, Collection::Follow, &key).filter(|(_, last)| last.is_on());
     if follow.and_then(|(at, _)| view.first_write_after(followee, &block, at)).is_none() {
@@ -190,8 +196,10 @@ fn end_if_blocked(commit: &mut Commit<'_, Payload>, Pair { follower, followee }:
 /// Requests a follow again if this host stored its approval while it knew only an earlier follow. An approval counts for
 /// any older request. Only another Gaggle is sure to respond to the repeat.
 fn ask_again(commit: &mut Commit<'_, Payload>, held: &VersionVector, pair: Pair) -> Result<(), EntryError> {
-    let (Pair { follower, followee }, before) = (pair, View::new(&commit.rows, held));
-    let (now, approval) = (Follows::new(before.unbounded()), RecordKey::Account(follower));
+    let Pair { follower, followee } = pair;
+    let before = View::new(&commit.rows, held);
+    let now = Follows::new(before.unbounded());
+    let approval = RecordKey::Account(follower);
     let requested = now.requested_at(follower, followee);
     let is_doubtful = now.is_following(follower, followee)
         && Follows::new(before).requested_at(follower, followee) < requested

@@ -112,7 +112,8 @@ impl Move<'_> {
         }
         let mut ops = vec![self.set(Collection::Follow, Value::On)];
         ops.extend(self.copies(&[Collection::FollowOptions, Collection::NotifyOfPosts, Collection::FeaturedAccount]));
-        let (viewer, member) = (Viewer::new(self.view, self.user, Scope::All), ListMember { account: self.new });
+        let viewer = Viewer::new(self.view, self.user, Scope::All);
+        let member = ListMember { account: self.new };
         let lists =
             viewer.preferences.lists().into_iter().filter(|(list, _)| viewer.preferences.is_member(*list, self.old));
         ops.extend(

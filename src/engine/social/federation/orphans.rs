@@ -53,7 +53,8 @@ fn connect(commit: &mut Commit<'_, Payload>, id: &PostId, parent: Option<PostId>
     }
     let Some((_, row)) = posts::find(&commit.rows, id) else { return };
     let Some(post) = PostRow::decode(&row) else { return };
-    let (rows, view) = (&commit.rows, View::of_all(&commit.rows));
+    let rows = &commit.rows;
+    let view = View::of_all(&commit.rows);
     let base = || remote::site_url(rows).unwrap_or_default();
     let awaited = || {
         // An edit from a host that had the parent does not say that it is missing.
@@ -84,9 +85,11 @@ fn join(commit: &mut Commit<'_, Payload>, parent: &PostId, replies: Vec<PostId>)
         let Some(reply) = stored(&commit.rows, &id).filter(|_| may_reply(&commit.rows, id.author, parent)) else {
             continue;
         };
-        let (text, syntax) = (Some(reply.text), reply.extension.syntax);
+        let text = Some(reply.text);
+        let syntax = reply.extension.syntax;
         let change = build!(Change { text, syntax, parent: Some(parent.clone()), ..Change::default() });
-        let (author, request) = (id.author, derived_id("parent", key_of(id.key())));
+        let author = id.author;
+        let request = derived_id("parent", key_of(id.key()));
         if let Err(error) = commit.create_own(author, request, Payload::Revision(Revision::from_parts(id, change))) {
             tracing::warn!(%error, "cannot join a remote reply to its parent");
         }

@@ -182,8 +182,8 @@ fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
 
 /// The deletion of a quote's stamp.
 fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
-    let (post, activity) =
-        (stored(cx.rows, id).filter(|_| cx.version >= capability::FULL_FEDERATION)?, Activity::RevokeQuote(id.clone()));
+    let post = stored(cx.rows, id).filter(|_| cx.version >= capability::FULL_FEDERATION)?;
+    let activity = Activity::RevokeQuote(id.clone());
     if post.extension.is_remote() {
         broadcast(cx, new(cx, cx.user, activity, [id.author]))
     } else {
@@ -221,7 +221,8 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
 }
 
 fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
-    let (Record { collection, key, value, .. }, rows) = (record, cx.rows);
+    let Record { collection, key, value, .. } = record;
+    let rows = cx.rows;
     let of_post =
         |id: &PostId, activity: fn(PostId) -> Activity| about(cx, id.author, &stored(rows, id)?, activity(id.clone()));
     let to = |activity, user| addressed(new(cx, owner, activity, [user]));
@@ -271,7 +272,8 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
             return to_followers(Activity::UpdateProfile).into_iter().chain(moved).collect();
         }
         (Collection::Locked, _, Value::Off) => {
-            let (follows, all) = (Follows::new(cx.view()), RecordKey::Account(owner));
+            let follows = Follows::new(cx.view());
+            let all = RecordKey::Account(owner);
             let requesters = records::owners(rows, &[Collection::Follow], &all).into_iter();
             let pending = requesters.filter(|follower| follows.is_pending(*follower, owner));
             let accepted = pending.filter_map(|follower| to(Activity::Accept, follower));

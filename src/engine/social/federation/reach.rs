@@ -98,8 +98,8 @@ struct Reach<'a> {
 
 impl<'a> Reach<'a> {
     fn of(view: View<'a>, outgoing: &Outgoing) -> Self {
-        let (actor, mut reach) =
-            (outgoing.actor, Self { view, accounts: outgoing.to.iter().copied().collect(), lists: Vec::new() });
+        let actor = outgoing.actor;
+        let mut reach = Self { view, accounts: outgoing.to.iter().copied().collect(), lists: Vec::new() };
         match &outgoing.activity {
             _ if !outgoing.to_followers => {}
             Activity::Update(post) | Activity::Delete(post) | Activity::PollCounts(post) => {
@@ -145,7 +145,9 @@ impl<'a> Reach<'a> {
 
     fn add_holders_of_post(&mut self, post: &PostId) {
         use Collection::{Boost, Fetched, Like, Vote};
-        let (rows, key, since) = (self.view.rows, RecordKey::Post(post.clone()), created(self.view.rows, post));
+        let rows = self.view.rows;
+        let key = RecordKey::Post(post.clone());
+        let since = created(self.view.rows, post);
         self.lists.extend([Boost, Like, Vote, Fetched].map(|collection| List::Marking(post.clone(), collection)));
         // The server of a follower gets a post with its boost, and fetches it for a reply or a quote.
         let responses =
@@ -196,7 +198,8 @@ impl<'a> Reach<'a> {
         let mut runs = Vec::from_iter(self.lists.iter().map(|list| list.candidates(self.view.rows).descending(after)));
         let mut heads =
             BinaryHeap::from_iter(runs.iter_mut().enumerate().filter_map(|(index, run)| Some((run.next()?, index))));
-        let (mut scanned, mut last) = (0, None);
+        let mut scanned = 0;
+        let mut last = None;
         while let Some((user, index)) = heads.pop() {
             if scanned >= SCANNED && last != Some(user) {
                 return (found, last);
@@ -205,7 +208,8 @@ impl<'a> Reach<'a> {
             let is_reached = names::is_remote(self.view.rows, user) && self.lists[index].has(self.view, user);
             found.extend(is_reached.then_some(user));
             heads.extend(runs[index].next().map(|next| (next, index)));
-            (scanned, last) = (scanned + 1, Some(user));
+            scanned += 1;
+            last = Some(user);
         }
         (found, None)
     }
@@ -225,7 +229,8 @@ pub(super) fn recipients(view: View<'_>, outgoing: &Outgoing, after: Option<User
     }
     let (accounts, next) = Reach::of(view.unbounded(), outgoing).page(after);
     let recipient = |user| {
-        let (actor, is_suspended) = (remote::actor(rows, user)?, moderation::is_suspended(rows, user));
+        let actor = remote::actor(rows, user)?;
+        let is_suspended = moderation::is_suspended(rows, user);
         let block = is_suspended.then(|| DomainBlock::of(rows, user)).flatten();
         if block.is_some_and(|block| corrects_later_object(rows, outgoing, block)) {
             return None;
@@ -317,7 +322,8 @@ fn may_get(
     user: UserId,
     is_active: impl Fn() -> bool,
 ) -> bool {
-    let (rows, viewer) = (view.rows, Viewer::new(view, user, Scope::All));
+    let rows = view.rows;
+    let viewer = Viewer::new(view, user, Scope::All);
     match activity {
         Activity::Create(post)
         | Activity::Update(post)

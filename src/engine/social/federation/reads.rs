@@ -41,7 +41,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
     if meta::version(view.rows) < capability::FEDERATION {
         return Err(Reason::OldCluster.into());
     }
-    let (base, max) = (remote::site_url(view.rows).unwrap_or_default(), limits::ANSWER_PEOPLE_MAX);
+    let base = remote::site_url(view.rows).unwrap_or_default();
+    let max = limits::ANSWER_PEOPLE_MAX;
     Ok(QueryResponse::Value(match query {
         FederationQuery::Lookup(uris) => {
             Value::of(&Vec::from_iter(uris.iter().take(max).map(|uri| lookup(view, &base, uri))))
@@ -106,7 +107,8 @@ fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
 }
 
 fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
-    let (rows, (at, row)) = (view.rows, view.registration(user)?);
+    let rows = view.rows;
+    let (at, row) = view.registration(user)?;
     let mut profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
     if let Some(extras) = &mut profile.extras {
         // The actor publishes the attribution domains, which the API shows only to their owner.
@@ -138,9 +140,11 @@ fn some_of(ids: Ids<'_>, after: Option<UserId>) -> (Vec<UserId>, Option<UserId>)
 /// Suspended followers are included, because their follows return with them.
 fn followers(view: View<'_>, base: &str, followee: UserId, after: Option<UserId>) -> Page<Follower> {
     let (users, next) = some_of(Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(followee)), after);
-    let (follows, is_remote) = (Follows::new(view), names::is_remote(view.rows, followee));
+    let follows = Follows::new(view);
+    let is_remote = names::is_remote(view.rows, followee);
     let items = users.into_iter().filter(|user| names::is_remote(view.rows, *user) != is_remote).filter_map(|user| {
-        let (uri, requested_at) = (uri(view, base, &Object::Account(user))?, follows.requested_at(user, followee)?.hlc);
+        let uri = uri(view, base, &Object::Account(user))?;
+        let requested_at = follows.requested_at(user, followee)?.hlc;
         Some(Follower { user, uri, requested_at, is_pending: !follows.is_following(user, followee) })
     });
     Page { items: items.collect(), next }
@@ -209,7 +213,9 @@ fn retraction(view: View<'_>, user: UserId, author: UserId, id: UserId) -> Optio
 
 /// The URLs of the files of a remote post or profile that is not hidden.
 pub(crate) fn media(view: View<'_>, owner: &Object) -> Vec<String> {
-    let (rows, hidden, url) = (view.rows, Hidden::new(view.rows), |emoji: RemoteEmoji| emoji.url);
+    let rows = view.rows;
+    let hidden = Hidden::new(view.rows);
+    let url = |emoji: RemoteEmoji| emoji.url;
     match owner {
         Object::Account(user) => {
             let profile = remote::profile(rows, *user).filter(|_| !hidden.has_account(*user)).unwrap_or_default();

@@ -15,7 +15,8 @@ use gaggle_protocol::model::remote::RemoteActor;
 /// The records that remain to be written, each with its owner. The last one ends the deletion.
 pub(crate) fn remaining(view: View<'_>, user: UserId, actor: &RemoteActor) -> Vec<(UserId, Record)> {
     use Collection::{Block, Boost, Follow, Job, Like, Suspend};
-    let (rows, own) = (view.rows, RecordKey::Account(user));
+    let rows = view.rows;
+    let own = RecordKey::Account(user);
     let Some(before) = remote::actor(rows, user).filter(|_| moderation::check_not_deleted(rows, user).is_err()) else {
         return Vec::new();
     };

@@ -99,7 +99,8 @@ pub(super) fn reject_if_accepted(
 /// `Accept`, and no activity turns a follow back into a request.
 fn wrongly_accepted(before: View<'_>, user: UserId, subject: &[u8]) -> Option<((Timestamp, RecordRow), Turned)> {
     let writes = records::newest_writes(before.rows, user, subject, limits::REMOTE_WRITES_SETTLED);
-    let (last, now) = (writes.first()?, Follows::new(before.unbounded()));
+    let last = writes.first()?;
+    let now = Follows::new(before.unbounded());
     let RecordKey::Account(followee) = last.1.record.key else { return None };
     if !now.is_pending(user, followee) || !Follows::new(before).is_following(user, followee) {
         return None;
@@ -218,14 +219,16 @@ impl Turned {
 /// They are those after the last write that has ended all earlier ones: the removal of a follower, a rejected follow,
 /// or the undo of an activity that never arrived. Some servers name another id in an undo than the activity had.
 pub(super) fn activities(rows: &dyn Rows, user: UserId, collection: Collection, writes: &Writes) -> Vec<Turned> {
-    let (is_follow, mut found) = (collection == Collection::Follow, Vec::new());
+    let is_follow = collection == Collection::Follow;
+    let mut found = Vec::new();
     for (at, write) in writes {
         let turned = |key, is_undone| Turned { at: *at, key, is_undone };
         match (activity_id::parse(&write.cause.request), write.is_on()) {
             (Some((Purpose::Correction | Purpose::Rejection, _)), _) => {}
             (Some((Purpose::Undo, key)), false) => {
                 let arrivals = Arrivals::load(rows, user, key);
-                let (known, subject) = (arrivals.of(Purpose::Activity), write.record.key.subject(collection));
+                let known = arrivals.of(Purpose::Activity);
+                let subject = write.record.key.subject(collection);
                 if known.is_empty() {
                     break;
                 }

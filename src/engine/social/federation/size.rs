@@ -39,7 +39,8 @@ impl Part<'_> {
     fn shorten(&mut self) {
         match self {
             Self::Post(content) => {
-                let (uri, published) = (std::mem::take(&mut content.uri), content.published);
+                let uri = std::mem::take(&mut content.uri);
+                let published = content.published;
                 **content = RemoteContent { uri, published, ..RemoteContent::default() };
             }
             Self::Profile(profile) => {

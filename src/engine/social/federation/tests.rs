@@ -52,7 +52,9 @@ fn a_remote_post_reaches_only_its_audience() {
     assert_eq!(host.readers(&private), [ANN], "Bob has only asked");
     // The name in the text is one of the other server.
     let direct = host.store(FAY, "direct", |draft| {
-        (draft.visibility, draft.mentions, draft.text) = (Visibility::Direct, vec![user(CAT)], text("@bob"));
+        draft.visibility = Visibility::Direct;
+        draft.mentions = vec![user(CAT)];
+        draft.text = text("@bob");
     });
     assert_eq!(host.readers(&direct), [CAT]);
     host.store(FAY, "public", |draft| draft.text = text("@bob"));
@@ -149,7 +151,8 @@ fn an_export_has_nothing_of_other_servers_and_version_10_reads_it() {
     let parent = host.store(EVE, "1", |_| {});
     host.publish(ANN, reply(&parent, Visibility::Direct, "hello @eve@eve.example"));
     host.run(ANN, mark(Collection::Like, &parent));
-    let (mut cursor, mut payloads) = (Some(ExportCursor::default()), Vec::new());
+    let mut cursor = Some(ExportCursor::default());
+    let mut payloads = Vec::new();
     while let Some(from) = cursor {
         let response = host.evaluate(operator_id(), Scope::All, Query::Export(from, Scope::All)).unwrap();
         let QueryResponse::Exported { items, cursor: next, more, .. } = response else { panic!() };
@@ -215,9 +218,13 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
             let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - limits::REMOTE_POLL_BYTES_MAX;
             draft.text = text(&"語".repeat((space - 300) / 3));
             draft.presentation.warning = Some(text(&"語".repeat(100)));
-            (draft.visibility, draft.poll, draft.backdated) = (visibility, Some(poll.clone()), Some(Wall(NOW - DAY)));
-            (draft.parent, draft.quote) = (Some(parent.clone()), Some(quote.clone()));
-            (draft.post.updated, draft.post.update) = (Some(Wall(NOW + version)), Some(EVE.id()));
+            draft.visibility = visibility;
+            draft.poll = Some(poll.clone());
+            draft.backdated = Some(Wall(NOW - DAY));
+            draft.parent = Some(parent.clone());
+            draft.quote = Some(quote.clone());
+            draft.post.updated = Some(Wall(NOW + version));
+            draft.post.update = Some(EVE.id());
             draft.mentions = names.iter().map(|name| Remote(name).id()).collect();
             draft.mentions.retain(|_| version > 0 || visibility == Visibility::Direct);
             let content = EVE.content(path, &"x".repeat(limits::REMOTE_PARTS_MAX * limits::REMOTE_PART_BYTES - 100));
@@ -229,7 +236,8 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
         }
     }
     let servers = (0..limits::DELAYED_SERVERS_MAX as u64).map(|id| ServerId(!id));
-    let (activity, to) = (Activity::Undo(EVE.id(), Toggle::Boost(parent)), vec![EVE.id(); limits::POST_TOPICS_MAX + 2]);
+    let activity = Activity::Undo(EVE.id(), Toggle::Boost(parent));
+    let to = vec![EVE.id(); limits::POST_TOPICS_MAX + 2];
     let delayed = Outgoing { activity, to, servers: Some(servers.collect()), ..host.outbox().remove(0).1 };
     host.run_as_operator(Operation::set(Collection::Delayed, RecordKey::Id(EVE.id()), Value::of(&delayed)));
     let entries = host.rows.table(Table::Log).into_iter().map(|(_, bytes)| bytes);
@@ -242,9 +250,11 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
 #[test]
 fn long_remote_posts_and_profiles_do_not_make_a_list_exceed_a_frame() {
     let mut host = site();
-    let (html, all) = ("x".repeat(150_000), Vec::from_iter((0..10).map(|number| format!("u{number}"))));
+    let html = "x".repeat(150_000);
+    let all = Vec::from_iter((0..10).map(|number| format!("u{number}")));
     for remote in all.iter().map(|name| Remote(name)) {
-        let (mut draft, uri) = (remote.actor(), remote.url("actor"));
+        let mut draft = remote.actor();
+        let uri = remote.url("actor");
         let profile = RemoteProfile { uri: uri.clone(), note: html.clone(), ..RemoteProfile::default() };
         let parts;
         (draft.actor.profile, parts) = Body::split(&uri, &profile, 1_000).unwrap();

@@ -64,7 +64,8 @@ impl Incoming<'_> {
 
     /// The request id of its edit. Every host derives the same, so a retry counts at its first arrival.
     pub(crate) fn edit_id(self) -> RequestId {
-        let (own, fingerprint) = (&self.draft.post, self.fingerprint(Version::of_draft(self.draft)));
+        let own = &self.draft.post;
+        let fingerprint = self.fingerprint(Version::of_draft(self.draft));
         derived_id("edit", key_of(tagged::encode(&(own.key, own.updated, self.distinguishing_update(), fingerprint))))
     }
 

@@ -77,7 +77,9 @@ fn list_lock(_: UserId, record: &Record) -> Vec<Topic> {
 
 fn count_follow(keys: &mut Keys, write: LastWrite<'_>) {
     let (&RecordKey::Account(followee), Value::On) = (&write.record.key, &write.record.value) else { return };
-    let (rows, follower, requested) = (write.rows, write.owner, write.since());
+    let rows = write.rows;
+    let follower = write.owner;
+    let requested = write.since();
     let outgoing = |since: Timestamp| {
         let listed = Index::Keys(follower, Collection::Follow).dated(since.hlc, followee);
         [Index::Account(follower).count(Count::Following), listed]

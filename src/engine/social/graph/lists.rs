@@ -45,7 +45,8 @@ struct List<'a> {
 
 impl<'a> List<'a> {
     fn new(viewer: &'a Viewer<'a>, related: &Related) -> Result<Self, Refusal> {
-        let (view, user) = (viewer.view, viewer.user);
+        let view = viewer.view;
+        let user = viewer.user;
         let resolve = |name: &String| accounts::resolve(view, name);
         let relation = match related {
             Related::Of(name, collection) => Relation::Of(name.as_ref().map_or(Ok(user), resolve)?, *collection),
@@ -85,7 +86,8 @@ impl<'a> List<'a> {
 
     /// The accounts below an id that may be listed, in descending order. [`Self::profile`] checks those on the page.
     fn candidates(&self, before: Option<UserId>) -> Box<dyn Iterator<Item = UserId> + '_> {
-        let (view, me) = (self.viewer.view, self.viewer.user);
+        let view = self.viewer.view;
+        let me = self.viewer.user;
         if let Some(all) = self.minority() {
             return Box::new(all.into_iter().rev().filter(move |user| before.is_none_or(|before| *user < before)));
         }
@@ -133,7 +135,8 @@ impl<'a> List<'a> {
 
     /// When a candidate entered the list. For a follow, that is when it took effect.
     fn since(&self, user: UserId) -> Option<Hlc> {
-        let (view, follows) = (self.viewer.view, self.follows);
+        let view = self.viewer.view;
+        let follows = self.follows;
         let since = match &self.relation {
             Relation::Of(owner, Collection::Follow) => follows.since(*owner, user),
             Relation::Of(owner, collection) => view.on_since(*owner, *collection, &RecordKey::Account(user)),
@@ -149,7 +152,8 @@ impl<'a> List<'a> {
     /// The suspended accounts in the viewer's own list of followers, by time. Their follows resume with them, so the viewer
     /// must be able to remove them.
     fn suspended_followers(&self) -> BTreeSet<(Hlc, UserId)> {
-        let (rows, me) = (self.viewer.view.rows, self.viewer.user);
+        let rows = self.viewer.view.rows;
+        let me = self.viewer.user;
         if !matches!(self.relation, Relation::To(RecordKey::Account(user), Collection::Follow) if user == me) {
             return BTreeSet::new();
         }
@@ -165,7 +169,9 @@ impl<'a> List<'a> {
 
     /// The profile of a candidate, if it is listed.
     fn profile(&self, user: UserId) -> Option<Profile> {
-        let (view, me, follows) = (self.viewer.view, self.viewer.user, self.follows);
+        let view = self.viewer.view;
+        let me = self.viewer.user;
+        let follows = self.follows;
         let shows_follow = |from, to| self.viewer.may_know_follow([from, to]) && follows.is_following(from, to);
         let is_listed = match &self.relation {
             Relation::Of(owner, Collection::Mute) => !mutes::has_expired(view, *owner, user),
@@ -262,7 +268,8 @@ pub(crate) fn followed_tags(viewer: &Viewer<'_>, range: TimeRange) -> QueryRespo
 
 /// The viewer's relationships with these accounts. Suspended ones are included, so that a mute of one can be undone.
 pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryResponse {
-    let (view, follows) = (viewer.view, Follows::new(viewer.view));
+    let view = viewer.view;
+    let follows = Follows::new(viewer.view);
     let relationship = |user| {
         let is_on = |collection| view.is_on(viewer.user, collection, &RecordKey::Account(user));
         build!(Relationship {

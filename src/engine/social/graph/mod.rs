@@ -95,7 +95,8 @@ pub(crate) fn removal_id(followee: UserId, id: &RequestId) -> RequestId {
 
 /// Admits the removal of a follower, or the rejection of a follow request.
 pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refusal> {
-    let (record, follower) = (removal(cx.user), names::resolve(cx.rows, name)?);
+    let record = removal(cx.user);
+    let follower = names::resolve(cx.rows, name)?;
     let follows = cx.view().is_on(follower, Collection::Follow, &record.key);
     if !follows
         && (follower == cx.user || !(repeats::is_stored(cx, follower, &record) || may_answer_unknown_request(cx)))

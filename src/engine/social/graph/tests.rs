@@ -18,7 +18,8 @@ use gaggle_base::time::{DAY, micros};
 /// Apps treat "nothing to undo" as success, but a host that is cut off cannot know that there is nothing to undo.
 #[test]
 fn an_unfollow_at_a_cut_off_host_ends_a_follow_that_the_host_lacked() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 2_000);
     a.register(1, "ann");
     a.register(2, "bob");
     b.pull(&a);
@@ -110,7 +111,8 @@ fn long_lists_are_paged_without_loss() {
         rows.apply(&Entry { user: UserId::of(&key), ..made });
     }
     let shown = [(origin("a"), Seq(u64::from(count)))].into_iter().collect();
-    let (mut found, mut after) = (Vec::new(), Some(String::new()));
+    let mut found = Vec::new();
+    let mut after = Some(String::new());
     while let Some(from) = after {
         let query = Query { user: user(1), question: Question::List { part: ListPart::Users, after: from } };
         let Answer::Names { names, next } = answer(&rows, &shown, &query).unwrap() else { panic!("not names") };
@@ -147,7 +149,8 @@ fn the_last_of_many_follows_and_unfollows_wins() {
 /// Apps treat "already blocked" as success, although another host may have lifted the block.
 #[test]
 fn a_block_repeated_at_a_cut_off_host_overrides_an_earlier_unblock() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 2_000);
     a.register(1, "ann");
     a.register(2, "bob");
     let block = |value| WriteOp::set_person(Setting::Block, "bob", value);
@@ -162,7 +165,8 @@ fn a_block_repeated_at_a_cut_off_host_overrides_an_earlier_unblock() {
 
 #[test]
 fn a_follow_on_both_sides_of_a_partition_counts_from_the_earlier_one() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 9_000_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 9_000_000);
     a.register(1, "ann");
     a.register(2, "bob");
     b.pull(&a);

@@ -14,8 +14,8 @@ use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 #[test]
 fn the_stream_of_a_list_reports_an_undone_boost() {
     let mut host = current_club();
-    let (list, member) =
-        (ListSettings { title: "geese".into(), ..ListSettings::default() }, ListMember { account: user(BOB) });
+    let list = ListSettings { title: "geese".into(), ..ListSettings::default() };
+    let member = ListMember { account: user(BOB) };
     host.run(DAN, Operation::set(Collection::List, numbered::key(1, 0), Value::of(&list)));
     host.run(DAN, Operation::set(Collection::ListMember, numbered::member_key(1, user(BOB)), Value::of(&member)));
     let post = host.publish(ANN, new_post(Visibility::Public, "news"));

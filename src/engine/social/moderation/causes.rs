@@ -63,7 +63,8 @@ impl History {
         }));
         // A bulk action lifts only what holds, so an earlier release has compacted the decision before this one.
         if let Some(&Write { at, key, step: Step::Lift(Source::Bulk(_)), .. }) = writes.first() {
-            let (at, step) = (Timestamp { hlc: Hlc::ZERO, ..at }, Step::Impose(Source::Decision));
+            let at = Timestamp { hlc: Hlc::ZERO, ..at };
+            let step = Step::Impose(Source::Decision);
             writes.insert(0, Write { at, key: key_of(key.0), step, is_on: true });
         }
         Self { collection, user, writes }

@@ -71,7 +71,8 @@ pub(crate) fn keeps_reports(rows: &dyn Rows, user: UserId) -> bool {
 
 /// The number of local accounts that are suspended or deleted.
 pub(crate) fn inactive_accounts(rows: &dyn Rows) -> u64 {
-    let (prefix, mut all) = ([Collection::Suspend as u8], Vec::new());
+    let prefix = [Collection::Suspend as u8];
+    let mut all = Vec::new();
     rows.ascend(Table::SettingsBySubject, &prefix, &keys::end(&prefix), &mut |key, _| {
         all.extend(key.get(1..=size_of::<UserId>()).and_then(keys::parse_user));
         Walk::On

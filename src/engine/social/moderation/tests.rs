@@ -198,7 +198,8 @@ fn paging_continues_past_thousands_of_posts_by_a_suspended_account() {
     host.suspend("bob", Value::On);
     host.post(3, "after");
     let page = |before, after| {
-        let (user, of) = (user(1), PostList::Everybody);
+        let user = user(1);
+        let of = PostList::Everybody;
         host.read(&Query { user, question: Question::Timeline { of, limit: 20, since: None, before, after } }).unwrap()
     };
     let texts = |answer| {
@@ -307,7 +308,8 @@ fn hashtags_of_hidden_posts_are_not_suggested() {
 
 #[test]
 fn a_suspension_repeated_during_a_partition_overrides_its_earlier_lifting() {
-    let (mut a, mut b) = (three_users(), Host::new("z", 9_000_000));
+    let mut a = three_users();
+    let mut b = Host::new("z", 9_000_000);
     a.suspend("bob", Value::On);
     b.pull(&a);
     a.suspend("bob", Value::Off);

@@ -65,7 +65,8 @@ impl<'a> Notices<'a> {
         if !self.has_any {
             return Some(listed);
         }
-        let (view, user) = (self.viewer.view, self.viewer.user);
+        let view = self.viewer.view;
+        let user = self.viewer.user;
         let own = (listed.user == user).then(|| record_of(view, &listed)).flatten();
         let Some(at) =
             own.filter(|own| own.collection == Collection::LateNotification).and_then(|own| ids_in(&own.key))
@@ -81,7 +82,8 @@ impl<'a> Notices<'a> {
     /// The timestamp of an item's last notice. A post that two hosts have stored may have had its notice before its earlier
     /// entry arrived, under the timestamp of the later one.
     fn last_notice(&self, item: &Item) -> Option<Timestamp> {
-        let (view, user) = (self.viewer.view, self.viewer.user);
+        let view = self.viewer.view;
+        let user = self.viewer.user;
         let is_retried = item.kind == Kind::Post && !item.entries.also.is_empty();
         let request = is_retried
             .then(|| posts::request(view.rows, &PostId { author: item.user, request: item.cause(view.rows)?.request }))
@@ -129,7 +131,8 @@ pub(crate) struct Inbox<'a> {
 
 impl<'a> Inbox<'a> {
     pub(crate) fn new(viewer: &'a Viewer<'a>) -> Self {
-        let (view, user) = (viewer.view, viewer.user);
+        let view = viewer.view;
+        let user = viewer.user;
         let mut sources = sources::of(viewer);
         sources.push(Source::all(Topic::Direct(user)));
         let next = |after: Option<&RecordKey>| view.next_key(user, Collection::InboxCheckpoint, after);
@@ -185,7 +188,8 @@ impl<'a> Inbox<'a> {
 
     /// The moves of the items that are late for a checkpoint.
     fn late_for(&self, checkpoint: &InboxCheckpoint, from: Hlc) -> Vec<Move> {
-        let (view, then) = (self.viewer.view, View::new(self.viewer.view.rows, &checkpoint.held));
+        let view = self.viewer.view;
+        let then = View::new(self.viewer.view.rows, &checkpoint.held);
         let listed = Merged::new(view, &self.sources, after(checkpoint.upto)).take(limits::ANSWER_EFFECTS_MAX);
         let unseen = listed
             .take_while(|item| item.timestamp.hlc >= from)
@@ -195,7 +199,9 @@ impl<'a> Inbox<'a> {
 
     /// The moves of a listed item that a view lacks.
     fn moves(&self, listed: Item, then: View<'_>) -> Vec<Move> {
-        let (view, user, position) = (self.viewer.view, self.viewer.user, listed.timestamp);
+        let view = self.viewer.view;
+        let user = self.viewer.user;
+        let position = listed.timestamp;
         let record = record_of(view, &listed);
         if let Some(Record { collection: collection @ Collection::LateConversation, key, .. }) = record {
             let is_last = view.record(user, collection, &key).is_some_and(|(at, _)| at == position);

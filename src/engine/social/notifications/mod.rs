@@ -37,7 +37,8 @@ pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp
 
 /// [`read`] for an app that polls. A [late] item is left out until it has moved, or the app would get it at both positions.
 pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32, stable: Hlc) -> QueryResponse {
-    let (inbox, end) = (late::Inbox::new(viewer), before.and_then(Timestamp::first_of));
+    let inbox = late::Inbox::new(viewer);
+    let end = before.and_then(Timestamp::first_of);
     let mut page = select(viewer, Verdict::Accept, ReadOnes::Included, end, limit, &inbox.late_positions());
     if let QueryResponse::Notifications { inbox: state, .. } = &mut page {
         *state = before.is_none().then(|| inbox.state(stable));
@@ -60,7 +61,8 @@ fn select(
     limit: u32,
     omitted: &BTreeSet<Hlc>,
 ) -> QueryResponse {
-    let (view, user) = (viewer.view, viewer.user);
+    let view = viewer.view;
+    let user = viewer.user;
     let position = |collection| view.text(user, collection).parse().map_or(Hlc::ZERO, Hlc);
     let marker = match read {
         ReadOnes::LeftOut => position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)),
@@ -68,8 +70,11 @@ fn select(
     };
     let sources = sources::of(viewer);
     let notices = late::Notices::new(viewer, &sources);
-    let (mut renderer, interests) = (Renderer::new(view), Interests::new(view, user));
-    let (mut scanned, mut upto, mut events) = (0, Hlc::ZERO, BTreeMap::new());
+    let mut renderer = Renderer::new(view);
+    let interests = Interests::new(view, user);
+    let mut scanned = 0;
+    let mut upto = Hlc::ZERO;
+    let mut events = BTreeMap::new();
     let found: Vec<Notification> = Merged::new(view, &sources, before)
         .take(limits::ANSWER_EFFECTS_MAX)
         .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
@@ -218,7 +223,8 @@ fn for_item(
 
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.
 fn for_warning(viewer: &Viewer<'_>, item: &Item, value: &Value) -> Option<Notification> {
-    let (warning, by) = (Some(Box::new(value.get()?)), names::shown_or_id(viewer.view.rows, viewer.user));
+    let warning = Some(Box::new(value.get()?));
+    let by = names::shown_or_id(viewer.view.rows, viewer.user);
     Some(build!(Notification { warning, ..Notification::from_parts(NotificationKind::Warning, by, item.timestamp) }))
 }
 

@@ -72,7 +72,8 @@ fn sign_up(cx: Context<'_>, entry: &Entry, account: UserId) -> Option<(UserId, S
 /// The notification for a notice, if that is for the viewer. Apps need an account in it, which by default is the viewer.
 pub(super) fn notification(viewer: &Viewer<'_>, record: &Record, at: Timestamp) -> Option<Notification> {
     // A notice precedes the entry that causes it.
-    let (view, user) = (viewer.view.unbounded(), viewer.user);
+    let view = viewer.view.unbounded();
+    let user = viewer.user;
     let (&RecordKey::Id(key), SiteNotice { to, subject }) = (&record.key, record.value.get()?) else { return None };
     let role = roles::of(view, user);
     let is_addressed = match to {

@@ -9,7 +9,8 @@ use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 
 /// The viewer's inbox, the mentions of its name, the notices for its role, and the posts of the accounts that it has subscribed to.
 pub(super) fn of(viewer: &Viewer<'_>) -> Vec<Source> {
-    let (view, user) = (viewer.view, viewer.user);
+    let view = viewer.view;
+    let user = viewer.user;
     let name = names::shown_or_id(view.rows, user).to_ascii_lowercase();
     let mut sources = vec![Source::all(Topic::Inbox(user)), Source::all(Topic::Mention(name))];
     if let Some((since, role)) = view.record(operator_id(), Collection::Role, &RecordKey::Account(user))

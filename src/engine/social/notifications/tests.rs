@@ -62,7 +62,8 @@ fn a_flood_from_a_muted_account_does_not_displace_earlier_notifications() {
         host.say(3, "@bob", None);
     }
     host.ask(2, WriteOp::set_person(Setting::Mute, "carl", Value::On));
-    let (mut returned, mut before) = (Vec::new(), None);
+    let mut returned = Vec::new();
+    let mut before = None;
     loop {
         let question = Question::Notifications { read: ReadOnes::Included, before, limit: 100 };
         let answer = host.read(&Query { user: user(2), question }).unwrap();

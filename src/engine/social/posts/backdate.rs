@@ -62,7 +62,8 @@ pub(crate) fn free_timestamp(rows: &dyn Rows, entry: NextEntry, time: Wall) -> R
         [Source::POSTS.place(), Source::all(Topic::Boosts).place(), (Table::Topics, backdated::PREFIX.to_vec())];
     // The last timestamp in use from this one to the end of its microsecond.
     let last_used = |hlc: Hlc| {
-        let (end, mut last) = (Hlc(Hlc::at(hlc.wall()).0.saturating_add(Hlc::at(Wall(1)).0)), None);
+        let end = Hlc(Hlc::at(hlc.wall()).0.saturating_add(Hlc::at(Wall(1)).0));
+        let mut last = None;
         for (table, list) in &lists {
             let [from, to] = [hlc, end].map(|bound| [&list[..], &keys::timestamp_of(bound)].concat());
             rows.descend(*table, &from, &to, &mut |key, _| {

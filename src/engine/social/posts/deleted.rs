@@ -69,7 +69,8 @@ fn last_version(view: View<'_>, id: &PostId, first: &Carrier, deleted: Timestamp
             && revision.post == *id
             && !revision.change.is_delete()
         {
-            (post, edited) = (post.revised(&revision.change), Some(entry.timestamp()));
+            post = post.revised(&revision.change);
+            edited = Some(entry.timestamp());
         }
     }
     None

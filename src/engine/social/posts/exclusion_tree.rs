@@ -62,7 +62,8 @@ pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, 
 
 /// The request that stores a node.
 pub(crate) fn to_record(hash: UserId, node: &ExclusionNode) -> (RequestId, Record) {
-    let (key, value) = (RecordKey::Id(hash), Value::Typed(tagged::encode(node)));
+    let key = RecordKey::Id(hash);
+    let value = Value::Typed(tagged::encode(node));
     (
         uuid::Builder::from_random_bytes(hash.0).into_uuid().into(),
         Record::from_parts(Collection::Exclusions, key, value),
@@ -78,7 +79,8 @@ pub(crate) fn as_of(rows: &dyn Rows, author: UserId, audience: &Audience, at: Ti
             accounts.insert(account);
         }
     });
-    let (then, mut nodes) = (RecordsBefore { rows, at }, Nodes::new());
+    let then = RecordsBefore { rows, at };
+    let mut nodes = Nodes::new();
     let all = || accounts.iter().flat_map(|account| exclusions::of_account(&then, author, *account)).collect();
     build(author, of_audience(&then, author, audience, all), 0, &mut nodes);
     nodes

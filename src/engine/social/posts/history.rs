@@ -42,8 +42,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
             version.details.poll = post.extension.poll.map(earlier).map(Box::new);
         }
         version.text = shown_text(post.text.as_str(), attachments.as_deref());
-        (version.details.presentation, version.details.attachments, version.details.edited) =
-            (post.presentation, attachments, edited);
+        version.details.presentation = post.presentation;
+        version.details.attachments = attachments;
+        version.details.edited = edited;
         version
     });
     let mut capacity = Capacity::new(limit);

@@ -172,10 +172,13 @@ fn audience(
 }
 
 fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
-    let (text, reply_to) = (request.text.clone(), request.reply_to.clone());
+    let text = request.text.clone();
+    let reply_to = request.reply_to.clone();
     let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
     let extension = build!(PostExtension { attachments, ..extension });
-    let (poll, quote, quote_policy) = (request.poll.clone(), request.quote.clone(), request.quote_policy);
+    let poll = request.poll.clone();
+    let quote = request.quote.clone();
+    let quote_policy = request.quote_policy;
     let extension = build!(PostExtension { poll, quote, quote_policy, ..extension });
     build!(Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) })
 }

@@ -31,7 +31,8 @@ use gaggle_protocol::model::text::start_of_long;
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {
     let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
-    let (is_shared, change) = (change.federated.is_some(), &change.requested());
+    let is_shared = change.federated.is_some();
+    let change = &change.requested();
     let is_done = |known: &&KnownRevision<Change>| {
         let is_retry = known.request == *cx.id && known.change.requested() == *change;
         cx.held.holds(known.entry.id()) && (is_retry || (known.change.is_delete() && change.is_delete()))
@@ -80,9 +81,11 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     if sees_only_start && !change.is_delete() && !cx.is_import() && start_of_long(before.text.as_str(), "").is_some() {
         return Err(bad_request("this client gets only the start of a long post, and would cut it: upgrade it"));
     }
-    let (mut change, is_upgraded) = (change.requested(), cx.version >= capability::TEXT_SYNTAX);
+    let mut change = change.requested();
+    let is_upgraded = cx.version >= capability::TEXT_SYNTAX;
     if change.is_delete() {
-        (change.parent, change.federated) = (before.reply_to.filter(|_| is_upgraded), None);
+        change.parent = before.reply_to.filter(|_| is_upgraded);
+        change.federated = None;
         let guests = before.extension.audience.and_then(|audience| audience.guests);
         change.notifies = guests.map(|all| all.into_iter().take(limits::POST_TOPICS_MAX).collect());
     } else {
@@ -94,7 +97,8 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
         after.extension.federated = after.extension.federated.or(requested.map(|_| Box::default()));
         change.federated = federated::of_edit(cx, &after, requested)?;
         change.syntax = publish::syntax(cx, &after);
-        (after.extension.syntax, after.extension.federated) = (change.syntax, change.federated.clone());
+        after.extension.syntax = change.syntax;
+        after.extension.federated = change.federated.clone();
         check_edit(cx, &before, &after)?;
         after.extension.poll.as_deref().map_or(Ok(()), |poll| polls::check_edit(cx, post, poll))?;
         change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();

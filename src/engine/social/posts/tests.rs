@@ -45,12 +45,14 @@ fn a_stored_post_keeps_its_meaning_and_a_new_one_gets_the_current_rules() {
     const TEXT: &str = "@cat.sky.example #col·lecció";
     let mut host = club();
     host.request(ANN, "old", Operation::Post(composed(TEXT))).unwrap();
-    let (digest, topics) = (host.store_state().digest, host.rows.table(Table::Topics));
+    let digest = host.store_state().digest;
+    let topics = host.rows.table(Table::Topics);
     upgrade_to_6(&mut host);
     host.request(ANN, "old", Operation::Post(composed(TEXT))).expect("a retry across the upgrade");
     assert_eq!((host.store_state().digest, host.rows.table(Table::Topics)), (digest, topics));
 
-    let (old, new) = (PostId { author: user(ANN), request: "old".parse().unwrap() }, host.publish(BOB, composed(TEXT)));
+    let old = PostId { author: user(ANN), request: "old".parse().unwrap() };
+    let new = host.publish(BOB, composed(TEXT));
     host.request(BOB, new.request.as_str(), Operation::Post(composed(TEXT))).expect("a retry");
     assert_eq!(host.notifiers(CAT), [(NotificationKind::Mention, "ann".into())]);
     assert_eq!([host.tagged("col").len(), host.tagged("col·lecció").len()], [1, 1]);

@@ -48,15 +48,18 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
     viewer.check_readable(post)?;
     let view = viewer.view;
     let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
-    let (interests, hidden) = (Interests::new(view, viewer.user), Hidden::new(view.rows));
+    let interests = Interests::new(view, viewer.user);
+    let hidden = Hidden::new(view.rows);
     let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
     let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
     let mut parents: BTreeMap<PostId, PostId> = ids.iter().cloned().zip(ids.iter().skip(1).cloned()).collect();
     let mut deleted_left = limits::THREAD_REPLIES_MAX;
     // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
     // replied to themselves without end.
-    let (mut queue, mut last_queue) = (VecDeque::from_iter(ids.into_iter().take(expanded)), VecDeque::new());
-    let (mut turns, mut below) = (Turns { derived: Derived::open(view.rows), ..Turns::default() }, BTreeSet::new());
+    let mut queue = VecDeque::from_iter(ids.into_iter().take(expanded));
+    let mut last_queue = VecDeque::new();
+    let mut turns = Turns { derived: Derived::open(view.rows), ..Turns::default() };
+    let mut below = BTreeSet::new();
     while let Some(id) =
         queue.pop_front().or_else(|| last_queue.pop_front()).filter(|_| turns.taken < limits::ANSWER_EFFECTS_MAX)
     {
@@ -139,7 +142,8 @@ impl Turns<'_> {
             self.skipped += 1;
             return None;
         }
-        (*turn, self.taken) = (*turn + 1, self.taken + 1);
+        *turn += 1;
+        self.taken += 1;
         Some(*turn)
     }
 
@@ -152,7 +156,9 @@ impl Turns<'_> {
         known: &BTreeSet<Item>,
     ) -> Vec<(usize, Item)> {
         let Some(derived) = self.derived else { return Vec::new() };
-        let (list, mut taken, mut waiting) = (Topic::RepliesTo(post.clone()).key(), Vec::new(), VecDeque::new());
+        let list = Topic::RepliesTo(post.clone()).key();
+        let mut taken = Vec::new();
+        let mut waiting = VecDeque::new();
         let mut authors = derived.repliers(post).map(|author| (author, derived.replies_by(post, author, between)));
         while taken.len() < limits::THREAD_POSTS_MAX
             && let Some((author, mut replies)) = authors.next().or_else(|| waiting.pop_front())
@@ -175,7 +181,8 @@ impl Turns<'_> {
 
 /// The replies to a post that are not in `known`. Of very many, the newest, the oldest and some of each author.
 fn replies(viewer: &Viewer<'_>, post: PostId, known: &BTreeSet<Item>, turns: &mut Turns<'_>) -> Vec<(usize, Item)> {
-    let (sources, is_new) = ([Source::all(Topic::RepliesTo(post.clone()))], |reply: &Item| !known.contains(reply));
+    let sources = [Source::all(Topic::RepliesTo(post.clone()))];
+    let is_new = |reply: &Item| !known.contains(reply);
     let (mut replies, last) = turns.take(Merged::new(viewer.view, &sources, None).filter(is_new));
     if let Some(last) = last {
         let oldest = Merged::rising(viewer.view, &sources, Hlc::ZERO).take_while(|reply| reply.timestamp < last);

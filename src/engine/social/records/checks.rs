@@ -23,7 +23,8 @@ pub(crate) fn check_text(what: &str, text: &str, max: usize) -> Result<(), Refus
 
 /// Rejects a new record if the owner has `max` that are not deleted.
 pub(crate) fn check_count(cx: Context<'_>, record: &Record, what: &str, max: usize) -> Result<(), Refusal> {
-    let (view, collection) = (cx.view(), record.collection);
+    let view = cx.view();
+    let collection = record.collection;
     let is_new =
         record.value != Value::Off && !cx.is_import() && view.value(cx.user, collection, &record.key) == Value::Off;
     if is_new && counts::has_live_records(view, cx.user, collection, max) {

@@ -82,7 +82,8 @@ fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > space {
         return Err(bad_request("this post is too long to be scheduled: shorten it"));
     }
-    let (pending, max) = (jobs::live_keys(cx.rows, cx.user, Collection::ScheduledPost), limits::SCHEDULED_POSTS_MAX);
+    let pending = jobs::live_keys(cx.rows, cx.user, Collection::ScheduledPost);
+    let max = limits::SCHEDULED_POSTS_MAX;
     if pending.len() >= max && !pending.contains(&key) {
         return Err(bad_request(format!("you can schedule up to {max} posts: cancel one first")));
     }

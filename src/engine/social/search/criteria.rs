@@ -110,7 +110,8 @@ impl Candidate<'_> {
 
     fn has(&self, viewer: &Viewer<'_>, property: &Property) -> bool {
         let PostRow { text, reply_to, presentation, extension, .. } = &self.post;
-        let (options, parts) = (presentation.as_deref(), || extension.syntax.unwrap_or_default().parts(text));
+        let options = presentation.as_deref();
+        let parts = || extension.syntax.unwrap_or_default().parts(text);
         match property {
             Property::Media(kind) => {
                 let remote = remote::content(viewer.view.rows, self.author, &self.post).unwrap_or_default().media;
@@ -141,7 +142,10 @@ impl Candidate<'_> {
     }
 
     fn is_in_library(&self, viewer: &Viewer<'_>) -> bool {
-        let (view, me, extension, key) = (viewer.view, viewer.user, &self.post.extension, RecordKey::Post(self.id()));
+        let view = viewer.view;
+        let me = viewer.user;
+        let extension = &self.post.extension;
+        let key = RecordKey::Post(self.id());
         let mut mentions = extension.syntax.unwrap_or_default().mentions(self.post.text);
         self.author == me
             || extension.audience.as_ref().is_some_and(|audience| audience.recipients.contains(&me))

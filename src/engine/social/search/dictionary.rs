@@ -32,7 +32,8 @@ impl Dictionary {
         terms.sort_unstable();
         terms.dedup();
         let mut terms = terms.chunk_by(|one, next| one.1 == next.1).peekable();
-        let (mut page, mut last) = (Vec::new(), &[][..]);
+        let mut page = Vec::new();
+        let mut last = &[][..];
         let byte = |count: usize| u8::try_from(count).unwrap_or(u8::MAX);
         while let Some(uses @ [(_, term, _), ..]) = terms.next() {
             if !self.has_slices && terms.peek().is_some_and(|next| next[0].1.starts_with(term)) {
@@ -65,7 +66,8 @@ impl Dictionary {
     /// It scans a page without rebuilding its terms. Only a term that differs from the one before it exactly where that one
     /// differs from the prefix can match more of the prefix. One that differs earlier sorts after all matches.
     pub(super) fn slices_with(&self, rows: &dyn Rows, prefix: &str) -> BTreeSet<u8> {
-        let (prefix, mut found) = (truncated(prefix), BTreeSet::new());
+        let prefix = truncated(prefix);
+        let mut found = BTreeSet::new();
         let start = self.key(prefix);
         rows.ascend(Table::Meta, &start, &keys::end(&self.name), &mut |key, page| {
             let mut matched = 0;
@@ -117,31 +119,33 @@ mod tests {
     use crate::replica::memory_tables::Tables;
 
     proptest! {
-        #![proptest_config(ProptestConfig::with_cases(16))]
+            #![proptest_config(ProptestConfig::with_cases(16))]
 
-        #[test]
-        fn a_prefix_finds_exactly_the_slices_of_its_terms(
-            terms in prop::collection::vec(("[abé]{1,9}z{0,40}", 0..u8::MAX), 0..1_500),
-            others in prop::collection::vec("[abcé]{1,9}z?", 200),
-            has_slices: bool,
-        ) {
-            let (mut rows, dictionary) = (Tables::default(), Dictionary { name: b"j1".into(), has_slices });
-            dictionary.write(&mut rows, terms.iter().map(|(term, slice)| (term.as_str(), *slice)));
-            Dictionary { name: b"j2".into(), has_slices }.write(&mut rows, others.iter().map(String::as_str).zip(0..));
-            for prefix in others.iter().chain(terms.iter().map(|(term, _)| term).take(200)) {
-                let expected = terms.iter().filter(|(term, _)| term.starts_with(prefix));
-                let expected = BTreeSet::from_iter(expected.map(|(_, slice)| slice * u8::from(has_slices)));
-                assert_eq!(dictionary.slices_with(&rows, prefix), expected, "{prefix}");
+            #[test]
+            fn a_prefix_finds_exactly_the_slices_of_its_terms(
+                terms in prop::collection::vec(("[abé]{1,9}z{0,40}", 0..u8::MAX), 0..1_500),
+                others in prop::collection::vec("[abcé]{1,9}z?", 200),
+                has_slices: bool,
+            ) {
+                let mut rows = Tables::default();
+    let dictionary = Dictionary { name: b"j1".into(), has_slices };
+                dictionary.write(&mut rows, terms.iter().map(|(term, slice)| (term.as_str(), *slice)));
+                Dictionary { name: b"j2".into(), has_slices }.write(&mut rows, others.iter().map(String::as_str).zip(0..));
+                for prefix in others.iter().chain(terms.iter().map(|(term, _)| term).take(200)) {
+                    let expected = terms.iter().filter(|(term, _)| term.starts_with(prefix));
+                    let expected = BTreeSet::from_iter(expected.map(|(_, slice)| slice * u8::from(has_slices)));
+                    assert_eq!(dictionary.slices_with(&rows, prefix), expected, "{prefix}");
+                }
+                dictionary.delete(&mut rows);
+                assert!(!rows.has_any(Table::Meta, b"j1", b"j2") && rows.has_any(Table::Meta, b"j2", b"j3"));
             }
-            dictionary.delete(&mut rows);
-            assert!(!rows.has_any(Table::Meta, b"j1", b"j2") && rows.has_any(Table::Meta, b"j2", b"j3"));
         }
-    }
 
     #[test]
     fn a_page_has_its_released_bytes() {
         let page = |has_slices| {
-            let (mut rows, terms) = (Tables::default(), ["goose", "go", "geese", "goose"]);
+            let mut rows = Tables::default();
+            let terms = ["goose", "go", "geese", "goose"];
             Dictionary { name: b"j".into(), has_slices }.write(&mut rows, terms.into_iter().zip(0..));
             rows.get(Table::Meta, b"jgoose").unwrap()
         };
@@ -151,7 +155,8 @@ mod tests {
 
     #[test]
     fn a_term_that_is_longer_than_a_key_is_found() {
-        let (mut rows, term) = (Tables::default(), "雁".repeat(500));
+        let mut rows = Tables::default();
+        let term = "雁".repeat(500);
         let dictionary = Dictionary { name: b"j".into(), has_slices: true };
         dictionary.write(&mut rows, (0..u8::MAX).map(|slice| (term.as_str(), slice)));
         assert_eq!([&term, "雁x"].map(|prefix| dictionary.slices_with(&rows, prefix).len()), [255, 0]);

@@ -28,7 +28,8 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
     let view = View::new(&rows, viewer.view.upto);
     let viewer = Viewer::new(view, viewer.user, viewer.scope);
     let mut reader = Reader::new(&viewer, Filter::Public);
-    let (index, mut names) = (TagIndex::posted(view.rows), BTreeMap::new());
+    let index = TagIndex::posted(view.rows);
+    let mut names = BTreeMap::new();
     for prefix in index.prefixes(&tag_key(text)) {
         let is_shown = |tag: &String| {
             let posts = Merged::new(view, &[Source::all(Topic::Hashtag(tag.clone()))], None);

@@ -121,8 +121,12 @@ impl SearchState {
 
 /// Indexes the first `posts_max` posts of a range, or fewer if they are long. Returns the end of the new block.
 fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -> Hlc {
-    let (from, has_slices) = (keys::timestamp_of(from), meta::version(rows) >= capability::SHORTCUTS);
-    let (mut count, mut bytes, mut last, mut slices) = (0, 0, None, Vec::<(Hlc, String)>::new());
+    let from = keys::timestamp_of(from);
+    let has_slices = meta::version(rows) >= capability::SHORTCUTS;
+    let mut count = 0;
+    let mut bytes = 0;
+    let mut last = None;
+    let mut slices = Vec::<(Hlc, String)>::new();
     rows.ascend(Table::Posts, &from, &keys::timestamp_of(to), &mut |key, value| {
         let Some(clock) = keys::clock(key) else { return Walk::On };
         // Posts with the same timestamp stay together.
@@ -140,7 +144,8 @@ fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -
             Some(post) => stored_fold(&words::texts(&*rows, key, &post)),
             None => String::new(),
         };
-        (count, bytes) = (count + 1, bytes + text.len());
+        count += 1;
+        bytes += text.len();
         slices.last_mut().into_iter().for_each(|(_, all)| all.extend([&text, "\n"]));
         Walk::On
     });
@@ -192,8 +197,8 @@ impl<'a> Candidates<'a> {
     /// The slices that have all terms, in the block that starts at `from`, up to `to`. `rest` follows the end in its row.
     fn slices(&self, from: &[u8], to: &[u8], rest: &[u8]) -> Vec<KeyRange> {
         let starts = rest.strip_prefix(&[SLICED]);
-        let (dictionary, mut common) =
-            (Dictionary { has_slices: starts.is_some(), ..dictionary(from) }, None::<BTreeSet<u8>>);
+        let dictionary = Dictionary { has_slices: starts.is_some(), ..dictionary(from) };
+        let mut common = None::<BTreeSet<u8>>;
         for term in if starts.is_some() { &self.words.terms } else { &self.words.earlier_terms } {
             let found = match starts.is_some() || rest.is_empty() {
                 true => dictionary.slices_with(self.rows, term),

@@ -55,7 +55,8 @@ pub(super) struct Search<'a> {
 
 impl<'a> Search<'a> {
     pub(super) fn parse(text: &'a str) -> Self {
-        let (mut search, mut rest) = (Self::default(), text.trim_start());
+        let mut search = Self::default();
+        let mut rest = text.trim_start();
         while !rest.is_empty() {
             let negated = rest.strip_prefix('-').filter(|rest| can_negate(rest));
             let (token, after) = split_token(negated.unwrap_or(rest));

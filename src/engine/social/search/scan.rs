@@ -34,13 +34,16 @@ pub(crate) struct Scan<'a> {
 
 impl<'a> Scan<'a> {
     pub(crate) fn new(viewer: &'a Viewer<'a>, text: &str, rejections_max: usize) -> Result<Self, Refusal> {
-        let (criteria, rejections_left) = (Criteria::new(viewer, text)?, Cell::new(rejections_max));
+        let criteria = Criteria::new(viewer, text)?;
+        let rejections_left = Cell::new(rejections_max);
         Ok(Self { viewer, author: criteria.author(), criteria, rejections_left, stopped_at: Cell::new(None) })
     }
 
     /// The newest `limit` results before a timestamp.
     pub(crate) fn page(&self, before: Option<Timestamp>, limit: u32) -> QueryResponse {
-        let (view, words, period) = (self.viewer.view, &self.criteria.words, self.criteria.period());
+        let view = self.viewer.view;
+        let words = &self.criteria.words;
+        let period = self.criteria.period();
         if words.is_empty() && !self.criteria.has_operators() {
             return self.respond(std::iter::empty(), limit);
         }

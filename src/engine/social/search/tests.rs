@@ -28,7 +28,8 @@ fn found(host: &Host, who: u8, search: &str) -> String {
 
 #[test]
 fn operators_select_posts() {
-    let (mut host, public) = (current_club(), |words| new_post(Visibility::Public, words));
+    let mut host = current_club();
+    let public = |words| new_post(Visibility::Public, words);
     let first = host.publish(ANN, public("one wild geese #tag"));
     host.wall.0 += micros(DAY);
     host.publish(BOB, reply(&first, Visibility::Public, "two geese, wild https://a.example"));
@@ -93,15 +94,19 @@ fn a_scan_that_stops_at_its_limit_continues_without_a_gap() {
         );
         host.publish(ANN, new_post(Visibility::Direct, "hay"));
     }
-    let (upto, public) = (host.store_state().vector, host.views(CAT, Timeline::Public));
+    let upto = host.store_state().vector;
+    let public = host.views(CAT, Timeline::Public);
     let viewer = Viewer::new(View::new(&host.rows, &upto), user(CAT), Scope::All);
     for search in ["-hay", "from:ann -hay"] {
-        let (mut before, mut texts, mut stops) = (None, Vec::new(), 0);
+        let mut before = None;
+        let mut texts = Vec::new();
+        let mut stops = 0;
         loop {
             let response = Scan::new(&viewer, search, 3).unwrap().page(before, 40);
             if let QueryResponse::OnlyHidden { upto, .. } = response {
                 assert!(public.iter().any(|post| post.timestamp.hlc == upto), "it stopped at a direct message");
-                (before, stops) = (Timestamp::first_of(upto), stops + 1);
+                before = Timestamp::first_of(upto);
+                stops += 1;
                 continue;
             }
             let QueryResponse::Posts { posts, more, .. } = response else { panic!("{response:?}") };

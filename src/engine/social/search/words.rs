@@ -154,7 +154,8 @@ pub(super) fn split_phrase(text: &str) -> Option<(&str, &str)> {
 fn parts(text: &str) -> Vec<&str> {
     const SIGNS: [char; 17] =
         ['.', ',', ';', ':', '!', '?', '،', '؛', '؟', '。', '、', '！', '？', '，', '।', '॥', '…'];
-    let (mut parts, mut rest) = (Vec::new(), text.trim_start());
+    let mut parts = Vec::new();
+    let mut rest = text.trim_start();
     while !rest.is_empty() {
         let phrase = split_phrase(rest).map(|(phrase, after)| (phrase, after.trim_start_matches(SIGNS)));
         let (part, after) = phrase.or_else(|| rest.split_once(char::is_whitespace)).unwrap_or((rest, ""));

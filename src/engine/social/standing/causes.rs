@@ -18,7 +18,8 @@ const CAUSES_MAX: usize = 4;
 const REASON_CHARS_MAX: usize = 100;
 
 pub(super) fn describe(view: View<'_>, user: UserId) -> Vec<CauseView> {
-    let (stored, mut all) = (|of, key| view.value(operator_id(), of, &RecordKey::Id(key)), Vec::new());
+    let stored = |of, key| view.value(operator_id(), of, &RecordKey::Id(key));
+    let mut all = Vec::new();
     for (collection, measure) in SANCTIONS.into_iter().zip([Measure::Suspend, Measure::Silence]) {
         let history = History::load(view.rows, collection, user);
         let strikes = history.strikes(view.rows);

@@ -51,7 +51,8 @@ pub(super) fn ended_tie(cx: Context<'_>, follower: UserId, record: &Record) -> O
     else {
         return None;
     };
-    let (view, other) = (cx.view(), if follower == cx.user { followee } else { follower });
+    let view = cx.view();
+    let other = if follower == cx.user { followee } else { follower };
     let block = view.value(cx.user, Collection::DomainBlock, &domain_blocks::key_for(cx.rows, other)?);
     if block == Value::Off || !view.is_on(follower, Collection::Follow, &record.key) {
         return None;
@@ -69,9 +70,11 @@ pub(super) fn list(view: View<'_>, user: UserId, after: Option<UserId>) -> Page<
     for ids in related(view, user) {
         all.extend(ids.joined(Ids::keys_of(rows, operator_id(), Collection::Suspend), after).take(PAGE_ACCOUNTS));
     }
-    let (accounts, mut items) = (Vec::from_iter(all.into_iter().rev().take(PAGE_ACCOUNTS)), Vec::new());
+    let accounts = Vec::from_iter(all.into_iter().rev().take(PAGE_ACCOUNTS));
+    let mut items = Vec::new();
     for &account in accounts.iter().filter(|account| moderation::check_not_deleted(rows, **account).is_ok()) {
-        let (now, before) = (current(view, user, account), ended(view, user, account));
+        let now = current(view, user, account);
+        let before = ended(view, user, account);
         let lost = Tie { following: before.following && !now.following, follower: before.follower && !now.follower };
         let paused =
             records::is_on(rows, operator_id(), Collection::Suspend, &RecordKey::Account(account)).then(|| {
@@ -97,7 +100,8 @@ pub(crate) fn tied_to(view: View<'_>, account: UserId) -> impl Iterator<Item = U
 
 /// The follows that a suspension of these accounts would cut.
 pub(super) fn count(view: View<'_>, accounts: &[UserId]) -> FollowCounts {
-    let (counts, mut sum) = (Counter::new(view.rows), FollowCounts::default());
+    let counts = Counter::new(view.rows);
+    let mut sum = FollowCounts::default();
     for user in accounts.iter().filter(|user| !moderation::is_suspended(view.rows, **user)) {
         let of = counts.account(*user);
         sum.followers += u64::from(of.followers);
@@ -122,7 +126,9 @@ pub(super) fn missing_notices(view: View<'_>, block: &Severance) -> Vec<(UserId,
 /// Counts a user's follows with the whole server, so that the result does not depend on how far the block has come.
 fn notice(view: View<'_>, user: UserId, block: &Severance) -> Option<SiteNotice> {
     let lists = related(view, user).into_iter().chain([Ids::keys_of(view.rows, user, Collection::SeveredTie)]);
-    let (domain, mut followers, mut following) = (Some(RecordKey::Id(key_of(&block.domain))), 0, 0);
+    let domain = Some(RecordKey::Id(key_of(&block.domain)));
+    let mut followers = 0;
+    let mut following = 0;
     let others = lists.flat_map(|ids| ids.descending(None));
     for other in BTreeSet::from_iter(others.filter(|other| domain_blocks::key_for(view.rows, *other) == domain)) {
         let noted = view.record(user, Collection::SeveredTie, &RecordKey::Account(other));
@@ -134,7 +140,8 @@ fn notice(view: View<'_>, user: UserId, block: &Severance) -> Option<SiteNotice>
             following += u32::from(now.following || cut.following);
         }
     }
-    let (cause, target) = (block.cause.name().to_owned(), block.domain.clone());
+    let cause = block.cause.name().to_owned();
+    let target = block.domain.clone();
     let subject = Subject::Severed { cause, target, followers, following };
     (followers + following > 0).then_some(SiteNotice { to: Addressee::Account(user), subject })
 }

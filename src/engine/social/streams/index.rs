@@ -93,7 +93,8 @@ impl StreamIndex {
     fn resolve(&mut self, view: View<'_>, outdated: &BTreeSet<Slot>) -> Vec<StreamStep> {
         let mut unsettled = std::mem::take(&mut self.unsettled);
         let slots: BTreeSet<Slot> = outdated.iter().chain(unsettled.keys()).copied().collect();
-        let (mut ended, mut stored) = (Vec::new(), None);
+        let mut ended = Vec::new();
+        let mut stored = None;
         for slot in slots {
             let Some(stream) = self.streams.get(&slot) else { continue };
             let (result, reads_other_rows) =

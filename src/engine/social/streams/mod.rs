@@ -36,7 +36,8 @@ pub fn advance_streams(
     high_watermark: &VersionVector,
     streams: &[StreamSubscription],
 ) -> (Vec<StreamStep>, VersionVector) {
-    let (mut live, mut ended) = (Subscribers::default(), Vec::new());
+    let mut live = Subscribers::default();
+    let mut ended = Vec::new();
     for (slot, stream) in (0..).zip(streams) {
         match stream.resolve(View::new(rows, high_watermark)) {
             Ok(subscriber) => live.insert(slot, subscriber),

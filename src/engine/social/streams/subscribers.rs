@@ -224,7 +224,8 @@ impl Subscribers {
     /// The accounts with a home stream whose toggle is on for a key, each with the timestamp since when. It scans the smaller
     /// side: the toggle's owners, or the streams' accounts.
     pub(super) fn homes_on(&self, view: View<'_>, collection: Collection, key: &RecordKey) -> Vec<(UserId, Timestamp)> {
-        let (mut candidates, mut scanned) = (Vec::new(), 0);
+        let mut candidates = Vec::new();
+        let mut scanned = 0;
         records::each_owner(view.rows, collection, key, &mut |owner| {
             scanned += 1;
             candidates.extend(self.homes.contains_key(&owner).then_some(owner));
@@ -275,7 +276,8 @@ impl Subscribers {
         if followers.len() == 0 {
             return self.homes_of(author, None).collect();
         }
-        let (follows, mut excluded) = (Follows::new(view), self.hiding(view, author));
+        let follows = Follows::new(view);
+        let mut excluded = self.hiding(view, author);
         let has_more_blocks = view.count_keys(author, Collection::Block, followers.len()) == followers.len();
         if !has_more_blocks {
             excluded.extend(view.accounts_on(author, Collection::Block).into_iter().map(|(user, _)| user));
@@ -324,7 +326,8 @@ impl<'a> Viewers<'a> {
 
 /// Those of these accounts whose toggle is on for a key. It scans the smaller side: the toggle's owners, or the accounts.
 fn owners_among(rows: &dyn Rows, collection: Collection, key: &RecordKey, accounts: &ByAccount) -> Vec<UserId> {
-    let (mut found, mut scanned) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut scanned = 0;
     records::each_owner(rows, collection, key, &mut |owner| {
         scanned += 1;
         found.extend(accounts.contains_key(&owner).then_some(owner));

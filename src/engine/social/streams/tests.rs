@@ -93,7 +93,8 @@ fn logs_with_follows(actions: &[UserAction]) -> Vec<Vec<Entry>> {
 /// Checks that a late follow delivers the newest `count` posts, if each has `length` characters.
 fn check_late_follow(length: usize, count: usize) {
     let text = |number: usize| format!("{number:0length$}");
-    let (mut here, mut there) = (Host::new("a", 1_000), Host::new("b", 1_000));
+    let mut here = Host::new("a", 1_000);
+    let mut there = Host::new("b", 1_000);
     here.register(1, "ann");
     here.register(2, "bob");
     there.pull(&here);
@@ -158,7 +159,8 @@ proptest! {
         resume in any::<prop::sample::Index>(),
     ) {
         let logs = logs(&recipes);
-        let (mut one, mut other) = (reader("x", &logs), reader("y", &logs));
+        let mut one = reader("x", &logs);
+let mut other = reader("y", &logs);
         let mut cursor = timeline(&one.rows, &one.store_state().vector, 20, None, None, None).cursor;
         let mut delivered = Vec::new();
         for (which, count) in first {
@@ -190,12 +192,14 @@ proptest! {
     #[test]
     fn a_stream_delivers_the_same_after_the_log_is_truncated(actions in actions(), seen in prop::array::uniform3(0..12_u64), step in 1..9_usize) {
         let logs = logs_with_follows(&actions);
-        let (whole, mut short) = (host_with_all(&logs), host_with_all(&logs));
+        let whole = host_with_all(&logs);
+let mut short = host_with_all(&logs);
         let shown = whole.store_state().vector;
         prop_assert_eq!(short.write(Write::Truncate(shown.clone())), WriteOutcome::Done);
         let since: VersionVector = ["a", "b", "c"].into_iter().zip(seen).map(|(host, seq)| (origin(host), Seq(seq))).collect();
         let delivered = |host: &Host, step: usize| {
-            let (mut from, mut delivered) = (since.clone(), Vec::new());
+            let mut from = since.clone();
+let mut delivered = Vec::new();
             while !from.covers(&shown) {
                 let feeds = [home(1, 1)];
                 let (steps, reached) = advance_by(step, usize::MAX, &host.rows, &from, &shown, &feeds);

@@ -163,7 +163,8 @@ impl<'a> Walk<'a> {
 
     /// The home streams that follow an author, as of their cursor.
     fn listeners(&mut self, author: UserId) -> Rc<[Listener]> {
-        let (view, subscribers) = (View::new(self.view.rows, &self.reached), self.subscribers);
+        let view = View::new(self.view.rows, &self.reached);
+        let subscribers = self.subscribers;
         self.listeners.entry(author).or_insert_with(|| subscribers.listeners(view, author).into()).clone()
     }
 
@@ -189,7 +190,8 @@ impl<'a> Walk<'a> {
         if crate::replica::entry::backdated(entry).is_some() {
             return 0;
         }
-        let (rows, by) = (self.view.rows, entry.user);
+        let rows = self.view.rows;
+        let by = entry.user;
         let topics = schema::topics(&entry.payload, by);
         let view = View::new(rows, &self.reached);
         let is_for_homes = topics.contains(&Topic::By(by))
@@ -274,7 +276,9 @@ impl<'a> Walk<'a> {
         let is_retry = |known: &KnownRevision<Change>| {
             known.request == entry.request && known.entry.id() != entry.id && self.reached.holds(known.entry.id())
         };
-        let (rows, author, key) = (self.view.rows, id.author, RecordKey::Post(id.clone()));
+        let rows = self.view.rows;
+        let author = id.author;
+        let key = RecordKey::Post(id.clone());
         let Some(at) = row.first_in(&self.reached).filter(|_| !row.revisions.iter().any(is_retry)) else { return 0 };
         let Some(post) = self.view.post(id).and_then(|item| self.renderer.render(&item)) else { return 0 };
         let edited = row.revisions.iter().filter_map(|known| Some(row.payload.clone()?.revised(&known.change)));
@@ -335,7 +339,9 @@ impl<'a> Walk<'a> {
     /// Reports that a boost is gone to the streams that had it.
     fn emit_gone_boost(&mut self, by: UserId, at: Timestamp, key: &RecordKey) -> usize {
         let RecordKey::Post(post) = key else { return 0 };
-        let (listeners, before, audience) = (self.listeners(by), self.delivered, posts::audience(self.view.rows, post));
+        let listeners = self.listeners(by);
+        let before = self.delivered;
+        let audience = posts::audience(self.view.rows, post);
         for slot in listening(&listeners, at).chain(self.lists_with(by)) {
             if self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
                 self.emit(slot, StreamEvent::new_gone(at.hlc, VersionVector::new()));
@@ -433,7 +439,8 @@ impl<'a> Walk<'a> {
         let Some(request) = RequestRow::<Payload>::get(rows, entry.user, &entry.request) else { return 0 };
         let mut before = self.reached.clone();
         self.before.into_iter().for_each(|(origin, seq)| before.set(origin, seq));
-        let (now, then) = (View::new(rows, &self.reached), View::new(rows, &before));
+        let now = View::new(rows, &self.reached);
+        let then = View::new(rows, &before);
         let [since, until] = [now, then].map(|view| Follows::new(view).since(follower, followee));
         let Some(since) = since.filter(|_| since != until) else { return 0 };
         // If this entry is an earlier attempt of a known request, the row now has the earlier timestamp, and no longer
@@ -452,7 +459,8 @@ impl<'a> Walk<'a> {
         let late =
             late.filter(|item| !was_delivered(then.timestamp_of(item))).filter_map(|item| self.renderer.render(&item));
         let late: Vec<Rendered> = late.filter(|post| interests.wants(followee, post)).collect();
-        let (mut bytes, mut cursors) = (0, 0);
+        let mut bytes = 0;
+        let mut cursors = 0;
         let is_over = |post: &Rendered| {
             bytes += post.content_bytes();
             cursors += self.event_bytes(0);

@@ -18,7 +18,8 @@ fn row_keys((entries, revisions): Known<'_, Payload>) -> Vec<Vec<u8>> {
 
 /// Updates the index after the known entries of a request have changed.
 pub(super) fn index(rows: &mut Digested<'_>, old: Known<'_, Payload>, new: Known<'_, Payload>) {
-    let (old, new) = (row_keys(old), row_keys(new));
+    let old = row_keys(old);
+    let new = row_keys(new);
     old.iter().filter(|key| !new.contains(key)).for_each(|key| rows.delete(Table::Topics, key));
     new.iter().filter(|key| !old.contains(key)).for_each(|key| rows.put(Table::Topics, key, &[]));
 }

@@ -38,7 +38,8 @@ pub(crate) fn record_of(exclusion: &Exclusion, author: UserId) -> (UserId, Colle
 
 /// The author whose audience a record narrows, and how. `last` is the record's last write.
 pub(crate) fn of_record(rows: &dyn Rows, owner: UserId, last: &RecordRow) -> Option<(UserId, Exclusion)> {
-    let (Record { collection, key, value, .. }, id) = (&last.record, &last.cause.request);
+    let Record { collection, key, value, .. } = &last.record;
+    let id = &last.cause.request;
     let unfollow = |account, request| Exclusion { account, kind: ExclusionKind::Unfollow, request };
     match (collection, key, value) {
         (Collection::Block, RecordKey::Account(account), Value::On) => {
@@ -64,7 +65,8 @@ fn last_tombstone(
     collection: Collection,
     key: &RecordKey,
 ) -> Option<(Timestamp, RequestId)> {
-    let (prefix, mut found) = (records::prefix(owner, collection, key), None);
+    let prefix = records::prefix(owner, collection, key);
+    let mut found = None;
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
         found = RecordRow::parse(key, value).filter(|(_, row)| !row.is_on()).map(|(at, row)| (at, row.cause.request));
         if found.is_some() { Walk::Stop } else { Walk::On }
@@ -87,7 +89,9 @@ pub(crate) fn of_account(rows: &dyn Rows, author: UserId, account: UserId) -> im
 
 /// The write since which an author is locked. Each side of a partition may have made one.
 pub(crate) fn lock(rows: &dyn Rows, author: UserId) -> Option<Exclusion> {
-    let (prefix, mut first, mut writes) = (records::prefix(author, Collection::Locked, &RecordKey::Own), None, 0);
+    let prefix = records::prefix(author, Collection::Locked, &RecordKey::Own);
+    let mut first = None;
+    let mut writes = 0;
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
         let Some((at, row)) = RecordRow::parse(key, value).filter(|(_, row)| row.is_on()) else { return Walk::Stop };
         first = Some(Exclusion { account: author, kind: ExclusionKind::Lock(at.hlc), request: row.cause.request });
@@ -145,7 +149,8 @@ fn dated_node(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, ExclusionNode
 
 /// The hashes of a root and of the children of each node that `find` returns.
 pub(crate) fn hashes(root: UserId, mut find: impl FnMut(UserId) -> Option<ExclusionNode>) -> BTreeSet<UserId> {
-    let (mut found, mut left) = (BTreeSet::new(), vec![root]);
+    let mut found = BTreeSet::new();
+    let mut left = vec![root];
     while let Some(hash) = left.pop() {
         if found.insert(hash) {
             left.extend(find(hash).into_iter().flat_map(|node| node.children).flatten());

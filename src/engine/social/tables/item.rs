@@ -59,7 +59,8 @@ impl Item {
 
     /// The item of a request's effect.
     pub(crate) fn of_request(user: UserId, id: &RequestId, row: &RequestRow<Payload>) -> Option<Self> {
-        let (timestamp, entries) = (row.entries.first()?.timestamp(), row.cause(id)?.entries);
+        let timestamp = row.entries.first()?.timestamp();
+        let entries = row.cause(id)?.entries;
         Some(Self { timestamp, user, entries, kind: row.kind, subject: row.subject.clone() })
     }
 

@@ -71,7 +71,8 @@ pub(crate) fn each_pending(rows: &dyn Rows, visit: &mut dyn FnMut(Wall, Collecti
 
 /// The keys of an owner's records that are not deleted.
 pub(crate) fn live_keys(rows: &dyn Rows, owner: UserId, collection: Collection) -> Vec<UserId> {
-    let (prefix, mut found) = ([&[LIVE, collection as u8][..], &owner.0].concat(), Vec::new());
+    let prefix = [&[LIVE, collection as u8][..], &owner.0].concat();
+    let mut found = Vec::new();
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |row, _| {
         found.extend(row.get(prefix.len()..).and_then(keys::parse_user));
         Walk::On

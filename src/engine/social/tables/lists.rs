@@ -107,7 +107,8 @@ impl Run {
             return Self::new(source.range(before));
         };
         let mut newest: Vec<Item> = memo.get(view.rows, *author, |rows| {
-            let (list, mut newest) = (Topic::By(*author).key(), Vec::new());
+            let list = Topic::By(*author).key();
+            let mut newest = Vec::new();
             rows.descend(Table::Topics, &list, &keys::end(&list), &mut |key, value| {
                 newest.extend(Item::parse(Table::Topics, key, value));
                 if newest.len() < CACHED { Walk::On } else { Walk::Stop }

@@ -35,8 +35,9 @@ impl Cached for Option<StoredFollows> {
 
 impl StoredFollows {
     fn load(rows: &dyn Rows, user: UserId) -> Option<Self> {
-        let (prefix, mut found, mut writes) =
-            (records::collection_prefix(user, Collection::Follow), Self::default(), 0);
+        let prefix = records::collection_prefix(user, Collection::Follow);
+        let mut found = Self::default();
+        let mut writes = 0;
         rows.ascend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, value| {
             if let Some((at, row)) = RecordRow::parse(key, value)
                 && let RecordKey::Account(account) = row.record.key

@@ -120,7 +120,8 @@ pub(crate) fn newest_writes(
     subject: &[u8],
     limit: usize,
 ) -> Vec<(Timestamp, RecordRow)> {
-    let (prefix, mut writes) = (keys::join([&owner.0, subject]), Vec::new());
+    let prefix = keys::join([&owner.0, subject]);
+    let mut writes = Vec::new();
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
         writes.extend(RecordRow::parse(key, row));
         if writes.len() < limit { Walk::On } else { Walk::Stop }
@@ -130,7 +131,8 @@ pub(crate) fn newest_writes(
 
 /// Whether any write of a record has this value.
 pub(crate) fn has_had(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey, value: &Value) -> bool {
-    let (prefix, mut found) = (prefix(owner, collection, key), false);
+    let prefix = prefix(owner, collection, key);
+    let mut found = false;
     rows.descend(Table::Settings, &prefix, &keys::end(&prefix), &mut |key, row| {
         found = RecordRow::parse(key, row).is_some_and(|(_, row)| row.record.value == *value);
         if found { Walk::Stop } else { Walk::On }

@@ -80,7 +80,8 @@ pub(crate) fn post_by_uri(rows: &dyn Rows, uri: &str) -> Option<PostId> {
 
 /// [`post_by_uri`] by the hash of the URI.
 pub(crate) fn post_by_key(rows: &dyn Rows, key: UserId) -> Option<PostId> {
-    let (prefix, mut item) = (Topic::Uri(key).key(), None);
+    let prefix = Topic::Uri(key).key();
+    let mut item = None;
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |key, value| {
         item = Item::parse(Table::Topics, key, value);
         Walk::Stop

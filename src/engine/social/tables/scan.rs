@@ -27,7 +27,9 @@ pub(crate) fn keys_in(
     range: (Vec<u8>, Vec<u8>),
     direction: Direction,
 ) -> impl Iterator<Item = Vec<u8>> {
-    let (mut ready, mut rest, mut step) = (VecDeque::<Vec<u8>>::new(), Some(range), 1);
+    let mut ready = VecDeque::<Vec<u8>>::new();
+    let mut rest = Some(range);
+    let mut step = 1;
     from_fn(move || {
         if let Some((from, to)) = rest.take_if(|_| ready.is_empty()) {
             let visit = &mut |key: &[u8], _: &[u8]| {

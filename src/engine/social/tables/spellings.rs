@@ -66,7 +66,8 @@ impl<'a> TagIndex<'a> {
     pub(crate) fn prefixes(&self, key: &str) -> Vec<String> {
         // The half-width `ｶﾞ` is two characters and `ガ` is one, so prefixes are compared decomposed.
         let decomposed: String = key.nfd().collect();
-        let (mut found, mut stack) = (Vec::new(), vec![String::new()]);
+        let mut found = Vec::new();
+        let mut stack = vec![String::new()];
         for _ in 0..PREFIXES_MAX {
             let Some(prefix) = stack.pop() else { break };
             let folded = text::tag_key(&prefix);
@@ -107,7 +108,8 @@ impl<'a> TagIndex<'a> {
     fn variants_after(&self, prefix: &str) -> BTreeSet<char> {
         let first_variant_from =
             |char: char| VARIANTS.iter().find(|range| char <= *range.end()).map(|range| char.max(*range.start()));
-        let (mut found, mut from) = (BTreeSet::new(), first_variant_from('\0'));
+        let mut found = BTreeSet::new();
+        let mut from = first_variant_from('\0');
         while let Some(char) = from.and_then(|from| self.next_char(prefix, from)) {
             found.extend(text::is_variant(char).then_some(char));
             from = (char..=char::MAX).nth(1).and_then(first_variant_from);

@@ -202,7 +202,9 @@ impl<'a> View<'a> {
         key: &RecordKey,
         before: Option<Timestamp>,
     ) -> Option<(Timestamp, RecordRow)> {
-        let (prefix, mut first, mut writes) = (records::prefix(owner, collection, key), None, 0);
+        let prefix = records::prefix(owner, collection, key);
+        let mut first = None;
+        let mut writes = 0;
         // Mutes and blocks can be repeated without limit, and their start only orders a list.
         let max = limits::HOSTS_MAX
             * if matches!(collection, Collection::Mute | Collection::Block) { 1 } else { limits::ACT_REPEATS_MAX };
@@ -244,7 +246,8 @@ impl<'a> View<'a> {
     /// costs only a few lookups.
     pub(crate) fn keys_on(&self, owner: UserId, collection: Collection) -> Vec<(RecordKey, Timestamp)> {
         let prefix = records::collection_prefix(owner, collection);
-        let (mut from, to) = (Some(prefix.clone()), keys::end(&prefix));
+        let mut from = Some(prefix.clone());
+        let to = keys::end(&prefix);
         let mut last: Vec<(RecordKey, Timestamp, Value)> = Vec::new();
         while let Some(start) = from.take() {
             let mut writes = 0;
@@ -289,8 +292,10 @@ impl<'a> View<'a> {
     /// so this decodes no values and skips long histories.
     pub(crate) fn count_keys(&self, owner: UserId, collection: Collection, max: usize) -> usize {
         let prefix = records::collection_prefix(owner, collection);
-        let (mut from, to) = (Some(prefix.clone()), keys::end(&prefix));
-        let (mut count, mut last) = (0, Vec::new());
+        let mut from = Some(prefix.clone());
+        let to = keys::end(&prefix);
+        let mut count = 0;
+        let mut last = Vec::new();
         while let Some(start) = from.take() {
             let mut writes = 0;
             self.rows.ascend(Table::Settings, &start, &to, &mut |key, _| {
@@ -298,7 +303,8 @@ impl<'a> View<'a> {
                 if record == last {
                     writes += 1;
                 } else {
-                    (count, writes) = (count + 1, 0);
+                    count += 1;
+                    writes = 0;
                     last.clear();
                     last.extend_from_slice(record);
                 }

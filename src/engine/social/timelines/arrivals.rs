@@ -103,7 +103,8 @@ impl<'a> Arrivals<'a> {
 
 /// The first and the last original timestamp of what was imported after a cursor.
 fn span(view: View<'_>, since: &VersionVector) -> Option<(Hlc, Hlc)> {
-    let (rows, mut span) = (view.rows, None::<(Hlc, Hlc)>);
+    let rows = view.rows;
+    let mut span = None::<(Hlc, Hlc)>;
     let mut add = |hlc: Hlc| span = Some(span.map_or((hlc, hlc), |(first, last)| (first.min(hlc), last.max(hlc))));
     let indexes = [&[IMPORTED], backdated::PREFIX];
     let behind: u64 = view.upto.iter().map(|(origin, seq)| seq.0.saturating_sub(since.get(origin).0)).sum();

@@ -26,8 +26,10 @@ use super::sources::{Author, Sources};
 
 /// The viewer's own list, and those of followed accounts and hashtags.
 pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a> {
-    let (view, user) = (viewer.view, viewer.user);
-    let (follows, has_history) = (Follows::new(view), filter == Filter::HomeWithHistory);
+    let view = viewer.view;
+    let user = viewer.user;
+    let follows = Follows::new(view);
+    let has_history = filter == Filter::HomeWithHistory;
     // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
     let adds_imported = !has_history && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
     let cached = newest::follows(view, user);

@@ -60,10 +60,12 @@ impl Capacity {
 /// The first `limit` posts after a timestamp.
 pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after: Hlc, limit: u32) -> QueryResponse {
     let view = reader.viewer.view;
-    let (mut scanned, mut last) = (0, after);
+    let mut scanned = 0;
+    let mut last = after;
     let items = sources.rising(view, Hlc(after.0.saturating_add(1))).take(limits::ANSWER_EFFECTS_MAX);
     let posts = items.filter_map(|item| {
-        (scanned, last) = (scanned + 1, item.timestamp.hlc);
+        scanned += 1;
+        last = item.timestamp.hlc;
         reader.read(&item)
     });
     // Released programs may take a short page for the last one, so 500 ordinary posts must always fit.
@@ -105,11 +107,15 @@ pub(crate) fn newest_of(
     limit: u32,
 ) -> QueryResponse {
     let origins = reader.viewer.view.upto.len();
-    let (mut capacity, mut more) = (Capacity::new(limit), false);
-    let (mut posts, mut below) = (Vec::with_capacity(to_usize(limit).min(PAGE_RESERVED_MAX)), cursor.clone());
-    let (mut scanned, mut last) = (0, Hlc::ZERO);
+    let mut capacity = Capacity::new(limit);
+    let mut more = false;
+    let mut posts = Vec::with_capacity(to_usize(limit).min(PAGE_RESERVED_MAX));
+    let mut below = cursor.clone();
+    let mut scanned = 0;
+    let mut last = Hlc::ZERO;
     let readable = items.take(limits::ANSWER_EFFECTS_MAX).filter_map(|item| {
-        (scanned, last) = (scanned + 1, item.timestamp.hlc);
+        scanned += 1;
+        last = item.timestamp.hlc;
         reader.read(&item).map(|post| (item, post))
     });
     for (item, mut post) in readable.take(to_usize(limit)) {
@@ -186,7 +192,8 @@ pub(super) fn after_cursor(
     since: &VersionVector,
     query: &PostsQuery,
 ) -> QueryResponse {
-    let (viewer, view) = (reader.viewer, reader.viewer.view);
+    let viewer = reader.viewer;
+    let view = reader.viewer.view;
     let new = sources.rising(view, repair_notices::first_clock_after(view, since));
     let is_new = |item: &Item| !item.entries.any_in(since, item.timestamp.origin) && viewer.may_know_item(item);
     let is_in_time = |item: &&Item| query.before.is_none_or(|before| item.timestamp < before);
@@ -196,8 +203,10 @@ pub(super) fn after_cursor(
     let upto = arrivals.upto.clone();
     let new = new.filter(|item| is_new(item) && item.entries.any_in(&upto, item.timestamp.origin));
     let mut new = new.filter(|item| repaired.notice(item).is_none() && !item.is_imported(view.rows)).peekable();
-    let (mut capacity, mut more) = (Capacity::new(query.limit), false);
-    let (mut passed, mut count) = (Vec::new(), 0);
+    let mut capacity = Capacity::new(query.limit);
+    let mut more = false;
+    let mut passed = Vec::new();
+    let mut count = 0;
     while count < query.limit
         && let next = new.peek().filter(is_in_time)
         && let Some(item) = arrivals.before(next).or(next)
@@ -216,7 +225,8 @@ pub(super) fn after_cursor(
     let mut cursor = arrivals.cursor();
     cursor.merge(since);
     lower_below(view, new, since, &mut cursor);
-    let (reached, mut posts) = (cursor.clone(), Vec::new());
+    let reached = cursor.clone();
+    let mut posts = Vec::new();
     for (item, post) in passed.into_iter().rev() {
         if let Some(mut post) = post {
             post.cursor = cursor.clone();

@@ -44,7 +44,8 @@ impl Sources<'_> {
 
     /// The items from one timestamp on and before another, the newest first.
     pub(super) fn newest(&self, view: View<'_>, from: Hlc, before: Option<Timestamp>) -> impl Iterator<Item = Item> {
-        let (mut merged, mut closed) = (Merged::new(view, &self.lists, before), BinaryHeap::from(self.authors.clone()));
+        let mut merged = Merged::new(view, &self.lists, before);
+        let mut closed = BinaryHeap::from(self.authors.clone());
         std::iter::from_fn(move || {
             while let Some(author) = closed.peek().filter(|author| author.newest >= from)
                 && merged.peek().is_none_or(|next| next.timestamp.hlc <= author.newest)

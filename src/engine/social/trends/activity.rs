@@ -33,7 +33,9 @@ pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
 }
 
 fn add_scanned(view: View<'_>, activity: &mut [Activity], current: u16) {
-    let (hidden, calendar, mut authors) = (Hidden::new(view.rows), calendar::load(view.rows), BTreeSet::new());
+    let hidden = Hidden::new(view.rows);
+    let calendar = calendar::load(view.rows);
+    let mut authors = BTreeSet::new();
     let age = |hlc| usize::from(current.saturating_sub(week_of(calendar.date(hlc))));
     view.rows.descend(Table::Posts, &[], &[], &mut |key, value| {
         let Some(item) = view.item(Table::Posts, key, value) else { return Walk::On };

@@ -13,7 +13,8 @@ pub(super) fn best_first<T: Ord + Clone>(
     score: impl Fn(&T) -> Option<u64>,
 ) -> impl Iterator<Item = T> {
     let mut lists: Vec<_> = lists.map(Iterator::peekable).collect();
-    let (mut seen, mut scored) = (BTreeSet::new(), BinaryHeap::<(u64, T)>::new());
+    let mut seen = BTreeSet::new();
+    let mut scored = BinaryHeap::<(u64, T)>::new();
     from_fn(move || {
         while let Some(bound) = lists.iter_mut().filter_map(|list| Some(list.peek()?.0)).reduce(combine)
             && scored.peek().is_none_or(|(best, _)| *best < bound)

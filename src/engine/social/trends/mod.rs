@@ -85,8 +85,12 @@ fn is_rejected(view: View<'_>, hash: UserId) -> bool {
 }
 
 fn page(viewer: &Viewer<'_>, rejected: Rejected, kind: TrendKind, now: Wall, offset: u32, limit: u32) -> QueryResponse {
-    let (rows, today, offset, limit) = (viewer.view.rows, day_of(now), to_usize(offset), limit.min(PAGE_MAX));
-    let (first, counter) = (today.saturating_sub(DAYS - 1), Counter::new(rows));
+    let rows = viewer.view.rows;
+    let today = day_of(now);
+    let offset = to_usize(offset);
+    let limit = limit.min(PAGE_MAX);
+    let first = today.saturating_sub(DAYS - 1);
+    let counter = Counter::new(rows);
     let marks = |post: &PostId| {
         let counts = (kind == TrendKind::Posts).then(|| counter.post(post));
         counts.map_or([0, 0], |counts| [counts.likes, counts.boosts])
@@ -106,7 +110,8 @@ fn page(viewer: &Viewer<'_>, rejected: Rejected, kind: TrendKind, now: Wall, off
     let newcomers = ranking::unranked(rows, Newcomers::new(viewer.view, now));
     let week = Week { rejected, newcomers, viewer, derived, kind, today, days, interests, hidden: Hidden::new(rows) };
     if kind == TrendKind::Posts {
-        let (mut reader, mut capacity) = (Reader::new(viewer, Filter::Public), Capacity::new(limit));
+        let mut reader = Reader::new(viewer, Filter::Public);
+        let mut capacity = Capacity::new(limit);
         let page = week.posts().skip(offset).filter_map(|item| reader.read(&item));
         let posts = page.take_while(|post| capacity.takes(post, 0)).collect();
         return QueryResponse::new_posts(posts, false, viewer.view.upto.clone());
@@ -209,7 +214,8 @@ impl Week<'_, '_> {
     /// The trend of a name, if the viewer sees enough of its authors. Its text comes only from posts that the viewer sees.
     fn trend(&self, hash: UserId) -> Option<Trend> {
         let authors = |day: u16| self.derived.ids(Index::Uses(self.kind, day, hash)).map(move |author| (day, author));
-        let (uses, mut seen) = (self.days.iter().copied().flat_map(authors), BTreeSet::new());
+        let uses = self.days.iter().copied().flat_map(authors);
+        let mut seen = BTreeSet::new();
         let counts = |author| self.newcomers.as_ref().is_none_or(|newcomers| !newcomers.has(author));
         let examples = uses.filter(|(_, author)| counts(*author) && self.sees(*author));
         let examples = examples.filter_map(|(day, author)| self.example(hash, day, author));

@@ -85,7 +85,8 @@ fn newcomers_lift_nothing_once_the_site_is_established() {
     let mut site = Site::new(limits::VERSION_14, 4);
     site.host.wall.0 += 6 * micros(DAY);
     site.run_all((10..20).map(|who| (who, register(who))));
-    let (good, spam) = (site.run(1, say("good #tea")), site.run(10, say("spam")));
+    let good = site.run(1, say("good #tea"));
+    let spam = site.run(10, say("spam"));
     site.run_all([(2, say("#tea")), (2, mark(Collection::Like, &good)), (2, relate(Collection::Follow, 1))]);
     for who in 11..20 {
         let follows = [3, 10].map(|other| relate(Collection::Follow, other));

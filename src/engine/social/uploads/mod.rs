@@ -182,7 +182,9 @@ pub fn needed_after(
     now: Wall,
 ) -> Option<(BTreeMap<FileHash, Needed>, bool)> {
     const ENTRIES_MAX: usize = 4_096;
-    let (held, mut found, mut count) = (meta::held(rows), BTreeMap::new(), 0);
+    let held = meta::held(rows);
+    let mut found = BTreeMap::new();
+    let mut count = 0;
     for record in LogReader::between(rows, cursor, &held).take(ENTRIES_MAX) {
         cursor.raise(record.id.origin, record.id.seq);
         count += 1;
@@ -195,7 +197,8 @@ pub fn needed_after(
 
 /// If a file is not needed, a fingerprint of the released references to it that the tables know.
 pub fn released(rows: &dyn Rows, hash: FileHash, now: Wall) -> Option<u64> {
-    let (mut hasher, mut is_needed) = (blake3::Hasher::new(), false);
+    let mut hasher = blake3::Hasher::new();
+    let mut is_needed = false;
     files::each_by_hash(rows, &hash.0, &mut |_, reference| {
         is_needed |= reference.needs_files(rows, now);
         hasher.update(&keys::timestamp(reference.at));

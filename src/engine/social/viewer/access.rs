@@ -95,7 +95,8 @@ impl<'a> Viewer<'a> {
 
     /// Whether an account has blocked the viewer.
     pub(crate) fn is_blocked_by(&self, user: UserId) -> bool {
-        let (rows, key) = (self.view.rows, RecordKey::Account(self.user));
+        let rows = self.view.rows;
+        let key = RecordKey::Account(self.user);
         let known =
             self.blocked_by.get_or_init(|| records::has_owner(rows, Collection::Block, &key).then(RefCell::default));
         let check = || records::is_on(rows, user, Collection::Block, &key);

@@ -23,10 +23,13 @@ pub(crate) fn is_poll_closed(rows: &dyn Rows, post: &PostId) -> bool {
 /// Counts the votes of active accounts for the current options.
 pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId, view: &mut PollView) {
     let (voters, counts) = counter.votes(post, &view.poll);
-    (view.voters, view.votes, view.closed) = (voters, counts.iter().sum(), is_poll_closed(rows, post));
+    view.voters = voters;
+    view.votes = counts.iter().sum();
+    view.closed = is_poll_closed(rows, post);
     view.counts = (view.closed || !view.poll.hide_totals).then_some(counts);
     if let Some(RemoteTally { counts, voters }) = remote_tally(rows, post, view) {
-        (view.voters, view.votes) = (voters, counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
+        view.voters = voters;
+        view.votes = counts.iter().fold(0, |sum, count| count.saturating_add(sum));
         view.counts = Some(counts);
     }
 }

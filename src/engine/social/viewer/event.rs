@@ -65,7 +65,8 @@ impl Toggle {
             (Collection::Follow, key) => keys::parse_user(key).map(|user| (user, RecordKey::Account(user)))?,
             (_, _) => return None,
         };
-        let (inbox, at) = (Topic::Inbox(recipient).key(), keys::timestamp_of(item.timestamp.hlc));
+        let inbox = Topic::Inbox(recipient).key();
+        let at = keys::timestamp_of(item.timestamp.hlc);
         let listed =
             Derived::open(view.rows)?.number(Index::Owners(collection, &key), &keys::join([&at, &item.user.0]));
         // The index omits the origin, so it could mean another host's write with the same clock value.

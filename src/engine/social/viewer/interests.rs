@@ -133,7 +133,8 @@ impl<'a> Interests<'a> {
 
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
     fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
-        let (rows, boosted) = (self.view.rows, boost.timestamp());
+        let rows = self.view.rows;
+        let boosted = boost.timestamp();
         let calendar = calendar::load(rows);
         let is_within =
             |at: Hlc| calendar.date(boosted.hlc).0.saturating_sub(calendar.date(at).0) < micros(limits::BOOST_APART);

@@ -149,7 +149,9 @@ impl<'a> Preferences<'a> {
         if !self.has_muted_threads.get_or_init(|| self.view.has_written(self.user, Collection::MutedThread)) {
             return false;
         }
-        let (mut known, mut passed, mut is_muted) = (self.muted.borrow_mut(), Vec::new(), false);
+        let mut known = self.muted.borrow_mut();
+        let mut passed = Vec::new();
+        let mut is_muted = false;
         for post in chain {
             let cached = known.get(&post).copied();
             let is_on = || self.view.is_on(self.user, Collection::MutedThread, &RecordKey::Post(post.clone()));

@@ -98,8 +98,10 @@ fn by_waves(viewer: &Viewer<'_>, approach: &Approach<'_>) -> Verdict {
 /// The verdict of the policy that the viewer had at the time.
 fn by_policy(viewer: &Viewer<'_>, &Approach { by, at, post }: &Approach<'_>) -> Verdict {
     let Some(policy) = policy_at(viewer, at) else { return Verdict::Accept };
-    let (view, user) = (viewer.view, viewer.user);
-    let (calendar, follows) = (calendar::load(view.rows), Follows::new(view));
+    let view = viewer.view;
+    let user = viewer.user;
+    let calendar = calendar::load(view.rows);
+    let follows = Follows::new(view);
     let is_within = |since: Wall, span: Duration| calendar.date(at.hlc).0.saturating_sub(since.0) < micros(span);
     let is_unknown = !follows.is_following(user, by);
     let is_follower = follows.since(by, user).is_some_and(|since| !is_within(calendar.date(since.hlc), NEW_FOLLOWER));
@@ -129,7 +131,8 @@ fn policy_at(viewer: &Viewer<'_>, at: Timestamp) -> Option<NotificationPolicy> {
 
 /// How far the viewer has read a conversation, even if a marker at zero has marked it as unread since.
 fn read_upto(viewer: &Viewer<'_>, id: ConversationId) -> Option<Hlc> {
-    let (key, mut before) = (RecordKey::Id(id.0), None);
+    let key = RecordKey::Id(id.0);
+    let mut before = None;
     for _ in 0..MARKERS_SEARCHED {
         let (at, row) = viewer.view.record_before(viewer.user, Collection::ConversationRead, &key, before)?;
         let upto = row.record.value.get::<Marker>()?.upto;

@@ -139,7 +139,8 @@ impl<'a> Reader<'a> {
     }
 
     fn is_searchable(&self, post: &PostView) -> bool {
-        let (user, details) = (self.viewer.user, &post.details);
+        let user = self.viewer.user;
+        let details = &post.details;
         (post.visibility() == Visibility::Public
             && self.viewer.may_search(details.user)
             && !self.interests.is_limited(details.user))

@@ -297,10 +297,13 @@ impl<'a> Renderer<'a> {
 
     /// Adds the counts and the timestamp of the parent. Returns the parent's audience.
     fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Audience> {
-        let (rows, hidden) = (self.view.rows, &self.hidden);
+        let rows = self.view.rows;
+        let hidden = &self.hidden;
         let PostCounts { likes, boosts, replies, quotes } =
             *self.counts.entry(post.post_id()).or_insert_with_key(|id| self.counter.post(id));
-        (post.details.likes, post.details.boosts, post.details.replies) = (likes, boosts, replies);
+        post.details.likes = likes;
+        post.details.boosts = boosts;
+        post.details.replies = replies;
         if post.details.remote().is_some() {
             let origin = remote::state(rows, &post.post_id());
             post.details.likes = likes.saturating_add(origin.likes.unwrap_or(0));

@@ -41,7 +41,8 @@ impl Rendered {
 
     /// The same post at the position of another of its entries.
     pub(crate) fn at(mut self, timestamp: Timestamp, seq: Seq) -> Self {
-        (self.post.timestamp, self.post.seq) = (timestamp, seq);
+        self.post.timestamp = timestamp;
+        self.post.seq = seq;
         self
     }
 

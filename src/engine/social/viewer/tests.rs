@@ -200,7 +200,8 @@ fn an_unrestricted_export_names_no_restricted_post() {
             host.write(Write::Truncate(host.store_state().vector));
         }
         let export = |scope| {
-            let (mut printed, mut from) = (String::new(), ExportCursor::default());
+            let mut printed = String::new();
+            let mut from = ExportCursor::default();
             loop {
                 let response = host.evaluate(operator_id(), scope, Query::Export(from, scope)).unwrap();
                 let QueryResponse::Exported { items, cursor, more, .. } = response else { panic!("{response:?}") };
@@ -211,7 +212,8 @@ fn an_unrestricted_export_names_no_restricted_post() {
                 from = cursor;
             }
         };
-        let (all, unrestricted) = (export(Scope::All), export(Scope::Unrestricted));
+        let all = export(Scope::All);
+        let unrestricted = export(Scope::Unrestricted);
         assert!(unrestricted.contains("in the open") && !unrestricted.contains("secret"), "{unrestricted}");
         for (post, _) in &restricted[..4] {
             let id = format!("{:?}", post.request);

@@ -31,7 +31,8 @@ const INVITATIONS_MAX: usize = 10;
 
 /// A post as a contact, if it is one. Imports are none, and neither are old posts that this site fetches.
 pub(super) fn of(view: View<'_>, newcomers: &Newcomers<'_>, (at, author): Member, post: &Post) -> Option<Contact> {
-    let (date, is_remote) = (newcomers.date(at), post.extension.is_remote());
+    let date = newcomers.date(at);
+    let is_remote = post.extension.is_remote();
     if post.extension.created.is_some() || !newcomers.had(author, date) {
         return None;
     }
@@ -42,7 +43,8 @@ pub(super) fn of(view: View<'_>, newcomers: &Newcomers<'_>, (at, author): Member
     let unasking = addressed.into_iter().filter(|user| !has_asked(view, *user, (at, author), post));
     let recipients = Vec::from_iter(unasking.take(RECIPIENTS_MAX).map(short));
     let thread = thread(view.rows, author, post);
-    let (is_reply, thread) = (thread.is_some(), short(thread.unwrap_or_else(|| key_of(at.0.to_be_bytes()))));
+    let is_reply = thread.is_some();
+    let thread = short(thread.unwrap_or_else(|| key_of(at.0.to_be_bytes())));
     (is_flood || !recipients.is_empty()).then_some(Contact {
         at,
         author,
@@ -63,7 +65,8 @@ pub(crate) fn of_stored(view: View<'_>, newcomers: &Newcomers<'_>, id: &PostId) 
 
 /// The same for an author's post with a timestamp, which may be that of a retry.
 pub(super) fn at(view: View<'_>, newcomers: &Newcomers<'_>, (at, author): Member) -> Option<Contact> {
-    let (prefix, mut post) = (keys::timestamp_of(posts::resolve_alias(view.rows, at).unwrap_or(at)), None);
+    let prefix = keys::timestamp_of(posts::resolve_alias(view.rows, at).unwrap_or(at));
+    let mut post = None;
     view.rows.ascend(Table::Posts, &prefix, &keys::end(&prefix), &mut |key, row| {
         if keys::parse_listed(key).is_some_and(|(_, user)| user == author) {
             post = PostRow::decode(row).and_then(PostRow::into_post);
@@ -103,8 +106,8 @@ fn addressed(rows: &dyn Rows, author: UserId, post: &Post) -> BTreeSet<UserId> {
 
 /// Whether a recipient follows the author, or has lately addressed the author or used one of the post's hashtags.
 fn has_asked(view: View<'_>, user: UserId, (at, author): Member, post: &Post) -> bool {
-    let (rows, tags) =
-        (view.rows, Vec::from_iter(posts::named(post).filter(|topic| matches!(topic, Topic::Hashtag(_)))));
+    let rows = view.rows;
+    let tags = Vec::from_iter(posts::named(post).filter(|topic| matches!(topic, Topic::Hashtag(_))));
     let invites =
         |own: Post| addressed(rows, user, &own).contains(&author) || posts::named(&own).any(|tag| tags.contains(&tag));
     let before = view.registration(user).map(|(registered, _)| keys::Timestamp { hlc: at, ..registered });

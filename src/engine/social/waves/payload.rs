@@ -30,7 +30,8 @@ pub(crate) struct Content<'a> {
 impl Content<'_> {
     /// Its features; none if it has no payload. A link to the site itself is none, and neither is the bare name of a known server.
     pub(crate) fn features(&self, site: &str, is_known_server: impl Fn(&str) -> bool) -> Vec<Feature> {
-        let (mut links, mut plain) = (Vec::from_iter(self.link.map(without_noise)), String::new());
+        let mut links = Vec::from_iter(self.link.map(without_noise));
+        let mut plain = String::new();
         let mut written = None;
         let mut text = self.text.to_owned();
         text::remote_mentions(self.text).into_iter().rev().for_each(|handle| text.replace_range(handle, ""));

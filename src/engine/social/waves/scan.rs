@@ -24,9 +24,11 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
         view.upto.iter().for_each(|(origin, seq)| from.raise(origin, Seq(seq.0.saturating_sub(REPLAYED_ENTRIES))));
     }
     from.merge(&meta::cut(view.rows));
-    let (newcomers, mut reached) = (Newcomers::new(view, now), from.clone());
+    let newcomers = Newcomers::new(view, now);
+    let mut reached = from.clone();
     let mut scan = Scan { is_holding: hold::is_on(view), ..Scan::default() };
-    let (mut contacts, mut shared) = (Vec::new(), Vec::new());
+    let mut contacts = Vec::new();
+    let mut shared = Vec::new();
     let since = rules::since(view.rows);
     let mut earlier = Vec::new();
     let is_recent = |entry: &Entry| {

@@ -17,7 +17,8 @@ const LETTERS_MAX: usize = 1_000;
 
 /// The odd multiplier of each hash function.
 const MULTIPLIERS: [u32; SKETCH_BYTES] = {
-    let (mut all, mut index) = ([0; SKETCH_BYTES], 0);
+    let mut all = [0; SKETCH_BYTES];
+    let mut index = 0;
     while index < SKETCH_BYTES {
         all[index] = mix(index as u64 + 1) | 1;
         index += 1;

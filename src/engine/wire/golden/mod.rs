@@ -133,7 +133,9 @@ fn view() -> HostView {
 }
 
 fn peers() -> Vec<Sample> {
-    let (stream, epoch, duty) = (300, Epoch(2), Duty::Relay);
+    let stream = 300;
+    let epoch = Epoch(2);
+    let duty = Duty::Relay;
     let part = Part { at: vec![1, 2], bytes: vec![3], next: Some(vec![4, 5]), vector: vector() };
     let batch = EntryBatch { origin: origin(), from: Seq(300), entries: vec![vec![6, 7]] };
     let difference = Difference { upto: entry(2_048), with: "h2".parse().unwrap() };
@@ -217,7 +219,8 @@ fn heartbeats() -> Vec<Sample> {
 
 /// A sample of every version 1 query.
 fn questions() -> Vec<Sample> {
-    let (post, names) = (post().post_id(), vec!["ann".to_owned()]);
+    let post = post().post_id();
+    let names = vec!["ann".to_owned()];
     let timeline = |of| Question::Timeline { of, limit: 20, since: None, before: None, after: Some(Hlc(500)) };
     let lists = vec![
         PostList::Home,
@@ -345,7 +348,9 @@ fn assignment() -> Assignment {
 
 fn post() -> ShownPost {
     let timestamp = Timestamp { hlc: Hlc(500), origin: origin() };
-    let (id, author, text) = ("r1".parse().unwrap(), "ann".into(), "hé".into());
+    let id = "r1".parse().unwrap();
+    let author = "ann".into();
+    let text = "hé".into();
     ShownPost { id, author, timestamp, seq: Seq(300), text, cursor: vector(), details: PostDetails::default() }
 }
 

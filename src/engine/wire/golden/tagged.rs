@@ -147,7 +147,9 @@ pub(super) fn post_view() -> PostView {
         attachments: None,
         ..PostDetails::default()
     });
-    let (id, author, text) = (post_id().request, NAME.into(), "hé".into());
+    let id = post_id().request;
+    let author = NAME.into();
+    let text = "hé".into();
     build!(PostView { cursor: vector(), details, ..PostView::from_parts(id, author, timestamp(), Seq(300), text) })
 }
 
@@ -193,7 +195,8 @@ fn responses() -> Vec<QueryResponse> {
         remote: None,
         ..Profile::default()
     });
-    let (outgoing, incoming) = (FollowState::Requested, FollowState::Following);
+    let outgoing = FollowState::Requested;
+    let incoming = FollowState::Following;
     let item = build!(ExportItem {
         key: Some(PublicKey([1; 32])),
         about: "bob".into(),

@@ -17,7 +17,8 @@ use gaggle_protocol::model::users::personal::PersonalQuery;
 #[test]
 fn sanctions_and_preview_pictures_have_their_golden_bytes() {
     let warning = |sanction| Warning { account: user(), sanction, text: "t".into() };
-    let (kind, silence) = (NotificationKind::Warning, Some(Box::new(warning(Sanction::Silence))));
+    let kind = NotificationKind::Warning;
+    let silence = Some(Box::new(warning(Sanction::Silence)));
     let image = Some(Attachment::new(MediaFiles::from_parts(MediaId::new([1; 16]), None, None)));
     let value = Value::of(&build!(LinkPreview { image, ..LinkPreview::default() }));
     let preview: Record = Record::from_parts(Collection::LinkPreview, RecordKey::Post(post_id()), value);

@@ -59,7 +59,8 @@ pub(super) fn records() -> Vec<Sample> {
 }
 
 pub(super) fn dates() -> Vec<Sample> {
-    let (date, mut post) = (Some(Wall(7)), post_view());
+    let date = Some(Wall(7));
+    let mut post = post_view();
     post.details.dates = Some(Box::new(PostDates { created: date, edited: Some(Wall(8)), listed: Some(Wall(9)) }));
     let delete = Revision::from_parts(post_id(), Change::default());
     let dated = Dated::from_parts(Hlc(400), DatedWrite::Revision(delete.clone()));

@@ -54,7 +54,10 @@ fn migration() -> Migration {
 }
 
 fn actor() -> RemoteActor {
-    let (uri, handle, inbox, keys) = ("u".into(), "h".into(), "i".into(), vec![("k".into(), "p".into())]);
+    let uri = "u".into();
+    let handle = "h".into();
+    let inbox = "i".into();
+    let keys = vec![("k".into(), "p".into())];
     RemoteActor { uri, handle, inbox, followers: Some("f".into()), keys, profile: body() }
 }
 
@@ -84,7 +87,9 @@ fn profile() -> Profile {
 }
 
 fn outgoing() -> Outgoing {
-    let (activity, to, servers) = (Activity::Accept, vec![user()], Some(vec![ServerId::of("https://a.example")]));
+    let activity = Activity::Accept;
+    let to = vec![user()];
+    let servers = Some(vec![ServerId::of("https://a.example")]);
     Outgoing { actor: user(), activity, to, to_followers: true, written: Wall(5), servers, visibility: None }
 }
 
@@ -146,7 +151,9 @@ fn records() -> Vec<Sample> {
         public_comment: "p".into(),
         private_comment: "q".into(),
     };
-    let (last_success, last_error, failing_since) = (Some(Wall(5)), Some((Wall(6), "e".into())), Some(Wall(7)));
+    let last_success = Some(Wall(5));
+    let last_error = Some((Wall(6), "e".into()));
+    let failing_since = Some(Wall(7));
     let collections = Collection::FederationSite..=Collection::FollowActivity;
     let collections = Collection::ALL.iter().filter(|collection| collections.contains(collection));
     let mut samples = vec![
@@ -235,7 +242,8 @@ fn responses() -> Vec<Sample> {
         version: None,
         migration: migration(),
     };
-    let (suspension, silence) = (SanctionState::ByDomain, SanctionState::ByModerator);
+    let suspension = SanctionState::ByDomain;
+    let silence = SanctionState::ByModerator;
     let account = RemoteAccount {
         user: user(),
         uri: "u".into(),

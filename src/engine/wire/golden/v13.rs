@@ -62,7 +62,8 @@ fn version_13_has_its_golden_bytes() {
 
 #[test]
 fn a_report_with_its_version_and_ipv6_address_has_its_golden_bytes() {
-    let (version, ipv6) = (Some("0.1.0+a".to_owned()), "2001:db8::1".parse().ok());
+    let version = Some("0.1.0+a".to_owned());
+    let ipv6 = "2001:db8::1".parse().ok();
     let report = build!(ProcessReport { version, ipv6, ..ProcessReport::from_parts(process()) });
     check("wire-13-reports.txt", vec![sample("ProcessReports", PeerMessage::ProcessReports(vec![report]))]);
 }

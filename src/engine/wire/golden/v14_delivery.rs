@@ -13,8 +13,12 @@ use gaggle_protocol::model::relay::{Relay, RelayState};
 fn delivery_in_version_14_has_its_golden_bytes() {
     let user = UserId([7; 16]);
     let outgoing = || Box::new(Outgoing::new(user, Activity::Move, Vec::new(), Wall(5)));
-    let (state, publish_to) = (RelayState::Accepted, Some("i".into()));
-    let (uri, handle, suspension, silence) = ("u".into(), "h".into(), SanctionState::ByDomain, SanctionState::Off);
+    let state = RelayState::Accepted;
+    let publish_to = Some("i".into());
+    let uri = "u".into();
+    let handle = "h".into();
+    let suspension = SanctionState::ByDomain;
+    let silence = SanctionState::Off;
     let blocked = RemoteAccount {
         user,
         uri,

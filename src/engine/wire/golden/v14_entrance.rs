@@ -14,7 +14,10 @@ use gaggle_protocol::reads::{auto_delete, entrance};
 
 #[test]
 fn the_entrance_has_its_golden_bytes() {
-    let (user, at, now, range) = (UserId([9; 16]), Hlc(5), Wall(7), "192.0.2.0/24".parse().unwrap());
+    let user = UserId([9; 16]);
+    let at = Hlc(5);
+    let now = Wall(7);
+    let range = "192.0.2.0/24".parse().unwrap();
     let block =
         IpBlock { range, severity: IpSeverity::NoAccess, comment: "a".into(), created: now, expires: Some(now) };
     let keep = vec![Direct, Pinned, Liked, Bookmarked, Polls, Media];

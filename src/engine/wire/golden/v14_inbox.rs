@@ -12,7 +12,10 @@ use gaggle_protocol::model::remote::{Body, RemoteContent, RemotePost};
 
 #[test]
 fn the_inbox_in_version_14_has_its_golden_bytes() {
-    let (user, off, uri, handle) = (UserId([7; 16]), SanctionState::Off, "u".into(), "h".into());
+    let user = UserId([7; 16]);
+    let off = SanctionState::Off;
+    let uri = "u".into();
+    let handle = "h".into();
     let account = RemoteAccount {
         user,
         uri,

@@ -40,8 +40,8 @@ fn the_guards_against_deletion_have_their_golden_bytes() {
 
 #[test]
 fn clones_and_deferred_activities_have_their_golden_bytes() {
-    let (head, part) =
-        (CloneHead { bytes: 1, rows: 2, journal: vec![3] }, ClonePart { database: 9, rows: 1, bytes: vec![1, 4, 0] });
+    let head = CloneHead { bytes: 1, rows: 2, journal: vec![3] };
+    let part = ClonePart { database: 9, rows: 1, bytes: vec![1, 4, 0] };
     let deferred = DeferredActivity { signer: "https://b/1".into(), hosts: vec!["c".into()], document: b"{}".into() };
     let samples = vec![
         sample("FileRequest.Clone", Value::of(&FileRequest::Clone)),

@@ -35,7 +35,8 @@ fn cluster_records() -> Vec<Sample> {
 }
 
 fn membership() -> Vec<Sample> {
-    let (ip, addr) = ("192.0.2.1".parse().ok(), "[::]:443".parse().ok());
+    let ip = "192.0.2.1".parse().ok();
+    let addr = "[::]:443".parse().ok();
     let machine =
         Machine { address: "a.example".into(), port: 6101, listen: ip, public: ip, http: addr, metrics: addr };
     let keys = [0, 1, 2, 3].map(|byte| PublicKey([byte; 32]));
@@ -48,7 +49,8 @@ fn membership() -> Vec<Sample> {
 }
 
 fn health() -> Vec<Sample> {
-    let (problem, certificate_expires) = (Some(Alarm::new("code", "problem", "next")), Some(500));
+    let problem = Some(Alarm::new("code", "problem", "next"));
+    let certificate_expires = Some(500);
     let report = build!(ProcessReport {
         gateway: Some(build!(GatewayReport {
             problem: problem.clone(),

@@ -91,7 +91,8 @@ fn texts() -> Vec<Sample> {
     let revision = |change| Payload::Revision(Revision::from_parts(post_id(), change));
     let profile = build!(Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() });
     let mut post = post_view();
-    (post.details.syntax, post.details.nearest_ancestor) = (Some(Syntax::SecondWithHyphens), Some(post_id()));
+    post.details.syntax = Some(Syntax::SecondWithHyphens);
+    post.details.nearest_ancestor = Some(post_id());
     vec![
         sample("Post.syntax", Payload::Post(Post::from_parts(text(), extension))),
         sample(
@@ -110,7 +111,8 @@ fn files() -> Vec<Sample> {
     #[serde(bound = "T: minicbor::Encode<()> + for<'a> minicbor::Decode<'a, ()>")]
     struct Body<T>(#[serde(with = "tagged::exact")] T);
 
-    let (hash, id) = (FileHash([7; 32]), MediaId(user()));
+    let hash = FileHash([7; 32]);
+    let id = MediaId(user());
     let content = Content { hash, bytes: 300 };
     let original = Some(FileRef::from_parts(hash, 300, "image/png".into()));
     let files = MediaFiles::from_parts(id, original, None);

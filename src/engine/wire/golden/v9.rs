@@ -48,10 +48,13 @@ fn commands() -> Vec<Sample> {
     };
     let choice = |focus| MediaChoice { id: MediaId(user()), description: Some("hé".into()), focus };
     let media = vec![choice(None), choice(Some(Focus(None))), choice(Some(Focus(Some((-50, 25)))))];
-    let (at, ops) = (|| PostRef::Timestamp(Hlc(400)), || vec![Operation::follow("ann")]);
-    let (new, quote) = (NewPost::new("hé".parse().unwrap()), Some(PostRef::Permanent(post())));
+    let at = || PostRef::Timestamp(Hlc(400));
+    let ops = || vec![Operation::follow("ann")];
+    let new = NewPost::new("hé".parse().unwrap());
+    let quote = Some(PostRef::Permanent(post()));
     let draft = Draft { defaults: None, post: new, parent: Some(at()), quote, media: media.clone() };
-    let (visibility, preferences) = (Some(Visibility::Private), vec![r#"{"bot":true}"#.into()]);
+    let visibility = Some(Visibility::Private);
+    let preferences = vec![r#"{"bot":true}"#.into()];
     vec![
         perform("Write", Action::Operations(ops())),
         perform("Publish", Action::Publish(draft.clone())),
@@ -128,7 +131,8 @@ fn imports() -> Vec<Sample> {
         sample(&format!("Replay.Dated.{name}"), RequestBody::Replay { id: post().request, op })
     };
     let payload = Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On));
-    let (request, backdated) = (post().request, Some(Hlc(400)));
+    let request = post().request;
+    let backdated = Some(Hlc(400));
     let dated =
         Entry { id: entry(3), hlc: Hlc(500), user: user(), request, after: Default::default(), payload, backdated };
     vec![
@@ -147,7 +151,8 @@ fn profiles() -> Vec<Sample> {
         attribution_domains: vec!["news.example".into()],
         fields: vec![("n".into(), "v".into())],
     };
-    let (stored, extras) = (Value::of(&extras), Some(Box::new(extras)));
+    let stored = Value::of(&extras);
+    let extras = Some(Box::new(extras));
     let profile =
         build!(Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() });
     vec![

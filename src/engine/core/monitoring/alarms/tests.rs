@@ -26,7 +26,9 @@ fn status(name: &str, health: HostHealth) -> HostStatus {
     let worker = Some(id("W1"));
     let process =
         ProcessStatus { id: id("W1"), role: Role::Worker, addr: None, life: Life::Up, pid: 1, duties: vec![] };
-    let (at, trimmed_before, differing) = (Hlc(1), Hlc::ZERO, vec![]);
+    let at = Hlc(1);
+    let trimmed_before = Hlc::ZERO;
+    let differing = vec![];
     HostStatus {
         name: host(name),
         up: true,
@@ -125,7 +127,8 @@ fn the_alarm_for_damaged_data_explains_the_recovery() {
 
 #[test]
 fn divergence_is_attributed_to_one_host_only_by_a_majority() {
-    let (topology, hosts) = (two_hosts(), ["a", "b", "c"].map(|name| status(name, HostHealth::default())));
+    let topology = two_hosts();
+    let hosts = ["a", "b", "c"].map(|name| status(name, HostHealth::default()));
     let view = ClusterView { topology: &topology, hosts: vec![], director: None };
     let state = EntryId { origin: gaggle_base::id::Origin { host: host("a"), incarnation: 0 }, seq: Seq::ZERO };
     let differing = |pairs: &[(&str, &str)]| {
@@ -158,7 +161,8 @@ fn wrong_dates_raise_an_alarm_unless_half_of_the_clocks_agree_with_them() {
     const DAYS: u64 = 86_400_000_000;
     let of = |clocks: &[u64]| {
         let view = |(name, days): (&str, &u64)| {
-            let (version, wall) = (Hlc::at(Wall(20_000 * DAYS)), Wall(days * DAYS));
+            let version = Hlc::at(Wall(20_000 * DAYS));
+            let wall = Wall(days * DAYS);
             HostView { record: HostRecord { version, wall, ..record(host(name), None) }, up: true }
         };
         let hosts = ["a", "b", "c"].into_iter().zip(clocks).map(view).collect();
@@ -195,7 +199,8 @@ fn a_cut_link_is_distinguished_from_a_host_that_is_down() {
     let cut = all([&[("b", 0, 0), ("c", 0, 100)], &[("a", 0, 0), ("c", 0, 0)], &[("a", 0, 100), ("b", 0, 0)]]);
     let down = |hosts: &[HostStatus; 3]| {
         let mut hosts = hosts.clone();
-        (hosts[2].up, hosts[2].report) = (false, None);
+        hosts[2].up = false;
+        hosts[2].report = None;
         hosts[2].processes[0].life = Life::Dead;
         alarms_of(&hosts, &[7; 3])
     };

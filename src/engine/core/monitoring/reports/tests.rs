@@ -110,7 +110,8 @@ fn a_state_difference_lasts_until_the_digests_match_or_the_store_is_replaced() {
         ..crate::core::testing::record(host(name), None)
     };
     let mut compare = |second: u64, own: (u64, u128), other: (u64, u64, u128)| {
-        let (own, other) = (record("a", 1, own.0, own.1), record("b", other.0, other.1, other.2));
+        let own = record("a", 1, own.0, own.1);
+        let other = record("b", other.0, other.1, other.2);
         reports.compare_states(at(second * 1_000).mono, &own, [&other].into_iter());
         reports.differences().len()
     };

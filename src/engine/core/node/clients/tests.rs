@@ -113,7 +113,8 @@ fn clients_learn_of_a_lasting_vacancy() {
 
 /// A node's outputs for a request from a client of this rank.
 fn outputs_for(rank: Rank, body: RequestBody) -> Outputs {
-    let (mut node, mut out) = (follower(), Vec::new());
+    let mut node = follower();
+    let mut out = Vec::new();
     let addr = Ipv4Addr::LOCALHOST.into();
     node.handle_input(at(5), Input::ClientOpened { client: ClientId(10), key: None, rank, addr }, &mut out);
     out.clear();
@@ -149,10 +150,12 @@ fn only_an_operator_sees_addresses_and_pids() {
 
 /// W1 after it has taken over, and a client of this rank.
 fn serving(rank: Rank) -> Node {
-    let (mut node, mut out) = (follower(), Vec::new());
+    let mut node = follower();
+    let mut out = Vec::new();
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     node.handle_input(at(20), Input::EpochTaken(Ok(served(5))), &mut out);
-    let (key, addr) = (Some(PublicKey([1; 32])), Ipv4Addr::LOCALHOST.into());
+    let key = Some(PublicKey([1; 32]));
+    let addr = Ipv4Addr::LOCALHOST.into();
     node.handle_input(at(21), Input::ClientOpened { client: ClientId(10), key, rank, addr }, &mut out);
     node
 }
@@ -172,10 +175,12 @@ fn further_keys_bring_no_further_reads_or_feeds() {
     let mut number = 10;
     // Counts how many of 100 new keys are denied a long read, and how many a feed.
     let mut refused = |person: Option<UserId>, addr: [u8; 4]| {
-        let (mut reads, mut feeds) = (Vec::new(), Vec::new());
+        let mut reads = Vec::new();
+        let mut feeds = Vec::new();
         for _ in 0..100 {
             number += 1;
-            let (client, key) = (ClientId(number), Some(PublicKey(blake3::hash(&number.to_le_bytes()).into())));
+            let client = ClientId(number);
+            let key = Some(PublicKey(blake3::hash(&number.to_le_bytes()).into()));
             node.handle_input(
                 at(22),
                 Input::ClientOpened { client, key, rank: Rank::Person, addr: addr.into() },
@@ -184,14 +189,19 @@ fn further_keys_bring_no_further_reads_or_feeds() {
             let share = person.map_or(Share::Address(addr.into()), Share::Person);
             node.handle_input(at(22), Input::ClientIdentified { client, share }, &mut reads);
             node.handle_input(at(22), request_from(number, RequestBody::Ask(Question::Devices)), &mut reads);
-            let (feed, list, token, since) =
-                (FeedId(number), LiveList::Everybody.into(), SessionToken::default(), VersionVector::new());
+            let feed = FeedId(number);
+            let list = LiveList::Everybody.into();
+            let token = SessionToken::default();
+            let since = VersionVector::new();
             node.handle_input(at(22), Input::FeedOpened { client, feed, list, token, since }, &mut feeds);
         }
         [reads, feeds].map(|out| out.into_iter().filter(is_busy).count())
     };
     let over = [100 - limits::PERSON_LONG_READS_MAX, 100 - limits::PERSON_FEEDS_MAX];
-    let (ann, bob, home, away) = (Some(UserId([1; 16])), Some(UserId([2; 16])), [10, 0, 0, 1], [10, 0, 0, 2]);
+    let ann = Some(UserId([1; 16]));
+    let bob = Some(UserId([2; 16]));
+    let home = [10, 0, 0, 1];
+    let away = [10, 0, 0, 2];
     assert_eq!([refused(ann, home), refused(ann, away), refused(bob, home)], [over, [100, 100], over]);
     assert_eq!([refused(None, home), refused(None, home), refused(None, away)], [over, [100, 100], over]);
 }
@@ -235,7 +245,8 @@ fn only_gateways_receive_the_preferences_of_users() {
         since: Hlc(500),
     };
     let reported = |rank| {
-        let (mut node, mut out) = (serving(rank), Vec::new());
+        let mut node = serving(rank);
+        let mut out = Vec::new();
         let result = Ok(Answer::People { people: vec![profile.clone()], next: None });
         let done = Input::QueryDone { client: ClientId(10), number: 1, epoch: Epoch(5), result };
         node.handle_input(at(22), done, &mut out);
@@ -259,7 +270,8 @@ fn clients_are_notified_once_when_a_process_starts_or_stops_serving() {
         });
         frames.collect()
     };
-    let (mut node, mut out) = (follower(), Vec::new());
+    let mut node = follower();
+    let mut out = Vec::new();
     node.handle_input(at(10), Input::Sibling { process: id("W2"), life: Life::Dead, pid: 0 }, &mut out);
     node.handle_input(at(20), Input::EpochTaken(Ok(served(5))), &mut out);
     node.handle_timeout(at(100), &mut out);

@@ -56,7 +56,8 @@ impl TwoNodes {
 
     /// Performs a node's outputs. Returns the inputs that follow from them.
     fn perform(&mut self, who: usize, out: Outputs) -> Vec<(usize, Input)> {
-        let (from, host) = (self.nodes[who].config.me, self.nodes[who].host);
+        let from = self.nodes[who].config.me;
+        let host = self.nodes[who].host;
         let mut inputs = Vec::new();
         for output in out {
             if let Output::Send { to, message } = output {
@@ -121,7 +122,8 @@ impl TwoNodes {
 
     /// Connects a client to W1 and sends a query.
     fn ask(&mut self, rank: Rank) {
-        let (client, addr) = (ClientId(1), Ipv4Addr::LOCALHOST.into());
+        let client = ClientId(1);
+        let addr = Ipv4Addr::LOCALHOST.into();
         self.handle(0, Input::ClientOpened { client, key: Some(PublicKey([1; 32])), rank, addr });
         let request = Request { number: 1, token: SessionToken::default(), key: None, body: RequestBody::PROBE };
         self.handle(0, Input::Client { client, request });
@@ -170,7 +172,8 @@ fn drained_processes_take_a_duty_from_each_other_once_at_most() {
         two.drain(who);
         two.run(3_000, &[0, 1]);
     }
-    let (serve, relay) = (two.hold(Duty::Serve), two.hold(Duty::Relay));
+    let serve = two.hold(Duty::Serve);
+    let relay = two.hold(Duty::Relay);
     assert_eq!([serve, relay].map(|who| who.iter().filter(|has| **has).count()), [1, 1]);
     let epoch = two.epoch;
     two.run(10_000, &[0, 1]);
@@ -299,7 +302,8 @@ fn a_gateway_without_users_is_no_session() {
     two.run(11_000, &[0, 1]);
     assert!(two.nodes.iter().all(Node::is_quiet));
     // An open stream counts, although it sends no requests.
-    let (token, since) = (SessionToken::default(), VersionVector::new());
+    let token = SessionToken::default();
+    let since = VersionVector::new();
     let feed = Input::FeedOpened { client: ClientId(1), feed: FeedId(1), list: LiveList::Home.into(), token, since };
     two.handle(0, feed);
     two.run(70_000, &[0, 1]);
@@ -309,7 +313,8 @@ fn a_gateway_without_users_is_no_session() {
 /// Otherwise the two would exchange claims until the kernel reports the sibling.
 #[test]
 fn a_siblings_claim_is_ignored_until_the_kernel_reports_it() {
-    let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+    let mut node = one_of_two("W1");
+    let mut out = Outputs::new();
     let message = PeerMessage::Coordinator { duty: Duty::Relay, epoch: Epoch::ZERO };
     let claim = || Input::Peer { from: id("W2"), message: message.clone() };
     node.handle_input(at(10), claim(), &mut out);
@@ -324,7 +329,8 @@ fn a_siblings_claim_is_ignored_until_the_kernel_reports_it() {
 fn polling_the_clusters_records_keeps_a_host_quiet() {
     let mut two = TwoNodes::siblings();
     two.settle();
-    let (client, addr) = (ClientId(1), Ipv4Addr::LOCALHOST.into());
+    let client = ClientId(1);
+    let addr = Ipv4Addr::LOCALHOST.into();
     two.handle(0, Input::ClientOpened { client, key: Some(PublicKey([1; 32])), rank: Rank::Operator, addr });
     let body = RequestBody::Query(Query::ClusterRecords(Collection::AcmeAccount, None));
     two.handle(
@@ -390,10 +396,12 @@ fn two_relays() -> TwoNodes {
 
 /// Time passes. Returns how many full heartbeats and how many pulses W1 has sent.
 fn count_beats(two: &mut TwoNodes, ms: u64) -> (u128, u128) {
-    let (mut full, mut pulses) = (0, 0);
+    let mut full = 0;
+    let mut pulses = 0;
     for _ in 0..ms / 10 {
         two.ms += 10;
-        let (mut own, mut other) = (Outputs::new(), Outputs::new());
+        let mut own = Outputs::new();
+        let mut other = Outputs::new();
         two.nodes[0].handle_timeout(at(two.ms), &mut own);
         two.nodes[1].handle_timeout(at(two.ms), &mut other);
         full += own.iter().filter(|output| matches!(output, Output::Heartbeat { .. })).count() as u128;

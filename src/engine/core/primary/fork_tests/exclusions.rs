@@ -126,7 +126,8 @@ fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branc
     theirs.pad_to(&ours);
     // No write lowers the version.
     theirs.rows.put(Table::Meta, b"kinds", &gaggle_base::convert::encode(&version));
-    let (cursor, secret) = (ours.held(), theirs.run(ANN, post(Visibility::Private, "secret")));
+    let cursor = ours.held();
+    let secret = theirs.run(ANN, post(Visibility::Private, "secret"));
     ROUTES[route](&mut ours, &theirs, &secret);
     (ours, theirs, concurrent, cursor, secret)
 }
@@ -241,7 +242,8 @@ fn an_export_has_a_post_that_two_hosts_accepted_with_different_exclusions() {
     // The first attempt is stored, but readers do not see it yet.
     let high_watermark = later.held();
     later.copy_log(&earlier);
-    let (key, query) = (operator_id(), Query::Export(cursor, Scope::All));
+    let key = operator_id();
+    let query = Query::Export(cursor, Scope::All);
     let request = QueryRequest::new(key, query, Readers::Everybody, high_watermark);
     let Ok(QueryResponse::Exported { items, cursor, .. }) = request.evaluate(&later.rows) else { panic!() };
     assert_eq!(Vec::from_iter(items.into_iter().map(|item| item.request)), [retried.request]);

@@ -90,7 +90,8 @@ impl ForkChecks {
 
 impl Check {
     fn send(&mut self, now: Instant, relay: ProcessId, out: &mut Outputs) {
-        (self.relay, self.sent_at) = (relay, now);
+        self.relay = relay;
+        self.sent_at = now;
         send(relay, self.request.clone(), out);
     }
 }

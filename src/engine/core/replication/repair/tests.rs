@@ -57,10 +57,12 @@ impl Replica {
 
     /// Applies the next entries of a host: their timestamps, request ids and payloads.
     fn apply(&mut self, maker: &str, entries: impl IntoIterator<Item = (u64, String, Payload)>) {
-        let (origin, from) = (origin(maker), self.state().vector.get(origin(maker)).next());
+        let from = self.state().vector.get(origin(maker)).next();
+        let origin = origin(maker);
         let entries = entries.into_iter().zip(from.0..).map(|((hlc, request, payload), seq)| {
             let user = if matches!(payload, Payload::Trim(_)) { UserId::NOBODY } else { AUTHOR };
-            let (id, request) = (EntryId { origin, seq: Seq(seq) }, request.parse().unwrap());
+            let id = EntryId { origin, seq: Seq(seq) };
+            let request = request.parse().unwrap();
             Entry { id, hlc: Hlc(hlc), user, request, after: VersionVector::new(), payload }.encode()
         });
         assert_eq!(
@@ -86,7 +88,10 @@ impl Replica {
 
     /// Runs one repair. Returns the requests gained, and the bytes that crossed the network.
     fn pull(&mut self, other: &Self) -> (u64, usize) {
-        let ((mut repairs, mut writer), now, mut out, mut bytes) = (repairs(), at(0).mono, Outputs::new(), 0);
+        let (mut repairs, mut writer) = repairs();
+        let now = at(0).mono;
+        let mut out = Outputs::new();
+        let mut bytes = 0;
         repairs.tick(now, host("b"), pairing(self.state().vector.common(&other.state().vector)), &mut out);
         while let Some(output) = out.pop() {
             if let Output::Send { to, message: message @ PeerMessage::Repair(RepairMessage::Request(request)) } =
@@ -148,7 +153,8 @@ fn both_branches_of_a_fork_survive_and_deletes_and_trims_stay_in_force() {
 
 #[test]
 fn branches_that_drew_the_same_timestamps_both_survive() {
-    let (mut one, mut other) = (Replica::new(), Replica::new());
+    let mut one = Replica::new();
+    let mut other = Replica::new();
     one.apply("a", [post(160, "a"), post(320, "b"), delete(480, "b")]);
     other.apply("a", [post(160, "x"), post(320, "y"), post(480, "z")]);
     assert_heals(&one, &other, &["a", "x", "y", "z"]);
@@ -157,7 +163,8 @@ fn branches_that_drew_the_same_timestamps_both_survive() {
 
 #[test]
 fn a_log_that_changes_branches_can_be_forwarded() {
-    let (mut forked, mut empty) = (Replica::new(), Replica::new());
+    let mut forked = Replica::new();
+    let mut empty = Replica::new();
     forked.apply("a", [post(90, "new")]);
     forked.apply("a", [post(20, "old")]);
     for batch in read_log(&forked.0, &[(origin("a"), Seq::ZERO)], usize::MAX).batches {
@@ -169,7 +176,8 @@ fn a_log_that_changes_branches_can_be_forwarded() {
 /// The snapshot's sender is lost, and the sweep cannot restore the text that the orphan has replaced.
 #[test]
 fn one_id_with_two_texts_converges_after_a_broken_snapshot() {
-    let (mut one, mut lost) = (Replica::new(), Replica::new());
+    let mut one = Replica::new();
+    let mut lost = Replica::new();
     lost.apply("c", [(10, "id".to_owned(), post_payload("first"))]);
     one.apply("a", [(20, "id".to_owned(), post_payload("second"))]);
     one.write(Write::Truncate(one.state().vector));
@@ -211,15 +219,18 @@ fn a_repair_transfers_a_small_part_of_the_store() {
     let mut one = Replica::new();
     one.apply("a", (1..=size).map(|number| post(number, &request(number))));
     one.write(Write::Truncate(one.state().vector));
-    let (whole, mut other) = (one.state().digest, one.clone());
+    let whole = one.state().digest;
+    let mut other = one.clone();
     let chunk = |at: &[u8]| read_chunk(&one.0, at, limits::SNAPSHOT_BYTES_MAX);
     let chunks = std::iter::successors(Some(chunk(&[])), |last| last.next.as_deref().map(chunk));
     let snapshot: usize = chunks.map(|chunk| chunk.bytes.len()).sum();
     for (lost, key) in one.keys(Table::Requests).into_iter().skip(5_000).step_by(10_000).enumerate() {
         faults::lose_request(if lost % 2 == 0 { &mut one.0 } else { &mut other.0 }, &key);
     }
-    let (there, back) = (one.pull(&other), other.pull(&one));
-    let (gained, bytes) = (there.0 + back.0, there.1 + back.1);
+    let there = one.pull(&other);
+    let back = other.pull(&one);
+    let gained = there.0 + back.0;
+    let bytes = there.1 + back.1;
     println!("repaired {gained} of {size} rows with {bytes} bytes; a snapshot has {snapshot}");
     assert_eq!((gained, one.state().digest, other.state().digest), (size / 10_000, whole, whole));
     assert!(bytes * 20 < snapshot);
@@ -229,7 +240,8 @@ fn a_repair_transfers_a_small_part_of_the_store() {
 fn requests_at(end: u64, pairing: &Pairing, response: Option<&Finding>) -> Vec<u64> {
     let (mut repairs, mut writer) = repairs();
     let sends = |second: &u64| {
-        let (now, mut out) = (at(second * 1_000).mono, Outputs::new());
+        let now = at(second * 1_000).mono;
+        let mut out = Outputs::new();
         repairs.tick(now, host("b"), pairing.clone(), &mut out);
         if let Some(finding) = response {
             repairs.on_response(now, (repairs.last_id, finding.clone()), &mut writer, &mut Outputs::new());
@@ -254,7 +266,8 @@ fn replicas_without_a_mismatch_are_compared_daily() {
 
 #[test]
 fn a_routine_repair_keeps_its_time_of_day_and_a_hinted_one_does_not_wait() {
-    let (now, (mut repairs, _)) = (at(0).mono, repairs());
+    let now = at(0).mono;
+    let (mut repairs, _) = repairs();
     for (age, left) in [(0, 60), (59, 1), (61, 24 * 60 - 1), (23 * 60, 120), (99 * 60, 0)] {
         repairs.follow_purge(now, Duration::from_mins(age));
         assert_eq!(repairs.schedules[&host("b")].due, now + Duration::from_mins(left));

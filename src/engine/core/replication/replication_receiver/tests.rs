@@ -59,7 +59,8 @@ impl Rig {
     }
 
     fn receive(&mut self, stream: u64, message: SenderMessage) -> Outputs {
-        let (mut out, from) = (Outputs::new(), (relay(stream), "c".parse().unwrap()));
+        let mut out = Outputs::new();
+        let from = (relay(stream), "c".parse().unwrap());
         self.receiver.handle_message(self.now, from, stream, message, &mut self.writer, &mut out);
         out
     }
@@ -130,8 +131,8 @@ fn a_batch_that_the_store_returns_late_keeps_its_position() {
 #[test]
 fn a_long_queue_of_waiting_batches_needs_few_commits() {
     let mut rig = Rig::new(None);
-    let (missing, count) =
-        (EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) }, 1_000);
+    let missing = EntryId { origin: Origin { host: "b".parse().unwrap(), incarnation: 1 }, seq: Seq(1) };
+    let count = 1_000;
     assert_eq!(rig.batches(1..=count).len(), 1_000);
     let before = |seq| if seq == 1 { missing } else { EntryId { origin: origin(), seq: Seq(seq - 1) } };
     let outcomes: Vec<_> = (1..=count).map(|seq| (number(seq), WriteOutcome::Waits { on: before(seq) })).collect();
@@ -139,7 +140,8 @@ fn a_long_queue_of_waiting_batches_needs_few_commits() {
     rig.receiver.on_persisted(rig.now, &outcomes, &rig.store_state, &mut rig.writer, &mut out);
     assert_eq!(out, [response(1, ReceiverMessage::Held(VersionVector::new()))][1..], "nothing is tried again in vain");
     rig.store_state.vector.raise(missing.origin, missing.seq);
-    let (mut commits, mut written) = (0, count);
+    let mut commits = 0;
+    let mut written = count;
     while rig.store_state.vector.get(origin()) < Seq(count) {
         let mut out = Outputs::new();
         rig.receiver.on_persisted(rig.now, &[], &rig.store_state, &mut rig.writer, &mut out);
@@ -192,7 +194,8 @@ fn acknowledges_to_the_sender_at_once_and_to_other_relays_later() {
     let mut rig = Rig::new(None);
     let written = |rig: &mut Rig, id, held| {
         rig.store_state.vector = upto(held);
-        let (mut out, outcomes) = (Outputs::new(), [(number(id), WriteOutcome::Done)]);
+        let mut out = Outputs::new();
+        let outcomes = [(number(id), WriteOutcome::Done)];
         rig.receiver.on_persisted(rig.now, &outcomes, &rig.store_state, &mut rig.writer, &mut out);
         out
     };

@@ -48,8 +48,10 @@ mod tests {
 
     /// Sends 1,000 messages at `rate` bytes per second. Returns the final size and the longest round trip.
     fn over(rate: u32) -> (usize, Duration) {
-        let (mut pace, mut in_flight) = (Pace::new(), VecDeque::new());
-        let (mut now, mut longest) = (Duration::ZERO, Duration::ZERO);
+        let mut pace = Pace::new();
+        let mut in_flight = VecDeque::new();
+        let mut now = Duration::ZERO;
+        let mut longest = Duration::ZERO;
         for _ in 0..1_000 {
             in_flight.resize(limits::BATCHES_IN_FLIGHT_MAX, (now, pace.bytes()));
             let (sent_at, bytes) = in_flight.pop_front().unwrap();

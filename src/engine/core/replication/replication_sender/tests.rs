@@ -37,7 +37,8 @@ fn opened(out: &Outputs) -> u64 {
 impl Rig {
     /// A stream that has just offered a snapshot.
     fn offering(block: u64) -> Self {
-        let (b, mut out) = ("b".parse().unwrap(), Outputs::new());
+        let b = "b".parse().unwrap();
+        let mut out = Outputs::new();
         let mut sender = ReplicationSender::new("a".parse().unwrap(), [b].into_iter(), Ids::new(0), block, BEGUN);
         sender.on_serving(BEGUN, b, Some(primary()), &mut out);
         assert_eq!(sender.held().count(), 0, "it has not answered yet");
@@ -91,7 +92,8 @@ impl Rig {
     }
 
     fn tables_read(&mut self, next: Option<Vec<u8>>) -> Outputs {
-        let (mut out, chunk) = (Outputs::new(), Chunk { bytes: vec![0], rows: 0, next });
+        let mut out = Outputs::new();
+        let chunk = Chunk { bytes: vec![0], rows: 0, next };
         let store_state = StoreState { vector: upto(9), ..store_state(1, Some(origin())) };
         self.sender.on_snapshot_read(self.now, self.last(), chunk, store_state, &mut out);
         out
@@ -143,7 +145,8 @@ fn a_part_that_is_damaged_here_is_not_read_again_at_once() {
 /// A snapshot can resume only if its first part covers the cut, so the cut must not grow with new entries.
 #[test]
 fn a_damaged_log_is_like_one_that_is_cut_at_the_next_entry() {
-    let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
+    let mut rig = Rig::offering(LONG);
+    let mut out = Outputs::new();
     assert_eq!(rig.held(5), [rig.read_log(5)]);
     rig.sender.on_read_failed(rig.now, rig.last(), &mut out);
     assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: upto(6) })]);
@@ -152,7 +155,8 @@ fn a_damaged_log_is_like_one_that_is_cut_at_the_next_entry() {
 #[test]
 fn an_offer_is_repeated_until_it_is_taken_or_not_needed() {
     let mut rig = Rig::offering(LONG);
-    let (due, mut out) = (BEGUN + limits::SNAPSHOT_TIMEOUT, Outputs::new());
+    let due = BEGUN + limits::SNAPSHOT_TIMEOUT;
+    let mut out = Outputs::new();
     assert_eq!(rig.sender.poll_timeout(), Some(due));
     rig.sender.handle_timeout(due, &mut out);
     assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: upto(5) })]);
@@ -259,7 +263,9 @@ fn no_timeout_is_due_for_entries_that_may_not_be_forwarded_yet() {
 
 #[test]
 fn entries_of_a_host_without_a_primary_are_forwarded_at_once() {
-    let (b, c, mut out) = ("b".parse().unwrap(), "c".parse().unwrap(), Outputs::new());
+    let b = "b".parse().unwrap();
+    let c = "c".parse().unwrap();
+    let mut out = Outputs::new();
     let mut sender = ReplicationSender::new("a".parse().unwrap(), [b, c].into_iter(), Ids::new(0), LONG, BEGUN);
     sender.on_serving(BEGUN, b, Some(primary()), &mut out);
     let stream = opened(&out);
@@ -271,7 +277,8 @@ fn entries_of_a_host_without_a_primary_are_forwarded_at_once() {
     assert_eq!(out, [], "c sends it itself");
     sender.on_serving(BEGUN, c, None, &mut out);
     sender.pump_all(BEGUN, &mut out);
-    let (read, after) = (ReadId(sender.ids.0), vec![(last, Seq::ZERO)]);
+    let read = ReadId(sender.ids.0);
+    let after = vec![(last, Seq::ZERO)];
     assert_eq!(out, [Output::ReadLog { read, after, bytes_max: limits::BATCH_BYTES_MIN }]);
 }
 
@@ -330,10 +337,12 @@ fn digests_of_what_is_acknowledged_are_sent_once_and_again_over_a_new_stream() {
 
 /// Opens a stream over a link with this round-trip time. Returns the number of attempts that it takes.
 fn attempts_to_open(round_trip: Duration) -> usize {
-    let (b, mut out) = ("b".parse().unwrap(), Outputs::new());
+    let b = "b".parse().unwrap();
+    let mut out = Outputs::new();
     let mut sender = ReplicationSender::new("a".parse().unwrap(), [b].into_iter(), Ids::new(0), LONG, BEGUN);
     sender.on_serving(BEGUN, b, Some(primary()), &mut out);
-    let (mut now, mut asked) = (BEGUN, vec![(BEGUN, opened(&out))]);
+    let mut now = BEGUN;
+    let mut asked = vec![(BEGUN, opened(&out))];
     while now < BEGUN + Duration::from_secs(60) {
         now = now + Duration::from_millis(10);
         let answered = asked.iter().find(|(at, _)| *at + round_trip == now);
@@ -374,7 +383,8 @@ fn the_first_entry_after_an_idle_period_gets_a_full_timeout() {
     let mut rig = Rig::in_flight();
     rig.held(9);
     rig.now = rig.now + Duration::from_secs(60);
-    let (made, mut out) = (EntryBatch { origin: origin(), from: Seq(10), entries: vec![vec![0]] }, Outputs::new());
+    let made = EntryBatch { origin: origin(), from: Seq(10), entries: vec![vec![0]] };
+    let mut out = Outputs::new();
     rig.sender.on_made(rig.now, Hlc::ZERO, &made, &mut out);
     out.clear();
     rig.sender.handle_timeout(rig.now + Duration::from_millis(1), &mut out);
@@ -442,7 +452,8 @@ fn parts_grow_while_they_are_acknowledged_quickly() {
 /// Otherwise a link would stay down after a partition until the next `Open`, and writes would miss a copy meanwhile.
 #[test]
 fn an_opening_stream_pings_to_restore_its_link() {
-    let (mut rig, mut out) = (Rig::offering(LONG), Outputs::new());
+    let mut rig = Rig::offering(LONG);
+    let mut out = Outputs::new();
     rig.sender.on_link_up(rig.now, primary(), &mut out);
     for _ in 0..4 {
         out.clear();

@@ -46,7 +46,8 @@ fn advance(feeds: &mut Feeds, high_watermark: &VersionVector) -> Option<(ReadId,
 /// Otherwise it could repeat a post that it delivered under another entry, or deliver posts of an unfollowed account.
 #[test]
 fn a_resumed_stream_waits_for_the_entries_that_its_client_has_seen() {
-    let (seen, before) = (held(3, 0), held(2, 0));
+    let seen = held(3, 0);
+    let before = held(2, 0);
     for (token, since) in [(VersionVector::new(), seen.clone()), (seen, before)] {
         let mut feeds = feeds(1, token, since.clone());
         assert_eq!(advance(&mut feeds, &held(2, 5)), None);
@@ -58,7 +59,9 @@ fn a_resumed_stream_waits_for_the_entries_that_its_client_has_seen() {
 #[test]
 fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
     let open = |epoch| feeds(epoch, VersionVector::new(), VersionVector::new());
-    let (mut before, mut now, shown) = (open(1), open(3), held(1, 0));
+    let mut before = open(1);
+    let mut now = open(3);
+    let shown = held(1, 0);
     let [(late, _), (current, _)] = [&mut before, &mut now].map(|feeds| advance(feeds, &shown).unwrap());
     let post = ShownPost {
         id: "hello".parse().unwrap(),
@@ -88,11 +91,13 @@ fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
 /// A gateway has one token for all its users, so an invented cursor must not get into it.
 #[test]
 fn the_token_omits_entries_that_only_the_cursor_names() {
-    let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
+    let mut feeds = feeds(1, VersionVector::new(), VersionVector::new());
+    let shown = held(1, 0);
     let (read, _) = advance(&mut feeds, &shown).unwrap();
     let mut cursor = shown.clone();
     cursor.set(Origin { host: "x".parse().unwrap(), incarnation: 9 }, Seq(5));
-    let (steps, mut out) = (vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }], Outputs::new());
+    let steps = vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }];
+    let mut out = Outputs::new();
     feeds.on_read(
         read,
         Ok(step_from_v1(steps, cursor)),
@@ -105,9 +110,11 @@ fn the_token_omits_entries_that_only_the_cursor_names() {
 
 #[test]
 fn a_failed_read_ends_its_streams() {
-    let (mut feeds, shown) = (feeds(1, VersionVector::new(), VersionVector::new()), held(1, 0));
+    let mut feeds = feeds(1, VersionVector::new(), VersionVector::new());
+    let shown = held(1, 0);
     let (read, _) = advance(&mut feeds, &shown).unwrap();
-    let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "a row"), Outputs::new());
+    let refusal = Refusal::new(ErrorCode::Behind, "a row");
+    let mut out = Outputs::new();
     feeds.on_read(read, Err(refusal.clone()), &SessionToken::default(), &mut out);
     assert_eq!(out, [Output::Feed { feed: FEED, frame: FeedFrame::Ended(refusal) }]);
     assert_eq!(advance(&mut feeds, &held(2, 0)), None, "it is closed");
@@ -117,9 +124,11 @@ fn a_failed_read_ends_its_streams() {
 #[test]
 fn a_feed_is_read_after_each_commit_whatever_its_cursor_names() {
     let since = held(u64::MAX, u64::MAX);
-    let (mut feeds, shown) = (feeds(1, VersionVector::new(), since.clone()), held(1, 0));
+    let mut feeds = feeds(1, VersionVector::new(), since.clone());
+    let shown = held(1, 0);
     let nowhere = |_: &VersionVector| Availability::Nowhere;
-    let (refusal, mut out) = (Refusal::new(ErrorCode::Behind, "elsewhere"), Outputs::new());
+    let refusal = Refusal::new(ErrorCode::Behind, "elsewhere");
+    let mut out = Outputs::new();
     feeds.handle_timeout(at(1_000).mono, &shown, nowhere, &refusal, &mut out);
     let [Output::ReadStreams { read, from, .. }] = &out[..] else { panic!("{out:?}") };
     assert_eq!(*from, since);
@@ -152,10 +161,13 @@ fn anonymous_clients_cannot_use_all_stream_slots() {
 /// Otherwise a user could queue unlimited reads ahead of other users, by opening and closing streams.
 #[test]
 fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
-    let (mut feeds, shown) = (Feeds::new(Epoch(1), Readers::Everybody), held(1, 0));
-    let (share, mut reads) = (identity(0, 1).2, Vec::new());
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    let shown = held(1, 0);
+    let share = identity(0, 1).2;
+    let mut reads = Vec::new();
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
-        let (feed, client) = (FeedId(number), ClientId(number));
+        let feed = FeedId(number);
+        let client = ClientId(number);
         feeds.open(
             at(0).mono,
             (feed, LiveList::Home.into()),
@@ -267,7 +279,8 @@ fn idle_streams_get_the_cursor_after_enough_entries_and_time() {
 
 #[test]
 fn streams_that_open_together_share_a_read() {
-    let (mut feeds, mut out) = (Feeds::new(Epoch(1), Readers::Everybody), Outputs::new());
+    let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
+    let mut out = Outputs::new();
     for id in 0..100 {
         feeds.open(at(0).mono, (FeedId(id), LiveList::Home.into()), identity(1, id), held(1, 0), held(1, 0));
         feeds.advance_one(FeedId(id), &held(2, 0), &mut out);

@@ -35,7 +35,8 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> 
         Operation::set_own(Collection::Locked, Value::On),
         Condition::UnlessDone,
     );
-    let (before, toggle) = (remote::actor(view.rows, user), |is_on| if is_on { Value::On } else { Value::Off });
+    let before = remote::actor(view.rows, user);
+    let toggle = |is_on| if is_on { Value::On } else { Value::Off };
     let handle = |handle: &str| RecordKey::Id(key_of(handle));
     let mut records = vec![
         (Collection::RemoteActor, RecordKey::Own, Value::of(actor)),

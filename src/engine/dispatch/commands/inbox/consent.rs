@@ -15,7 +15,9 @@ fn stamps(sender: Sender<'_>, key: &RecordKey) -> Stamps {
 
 /// The approval of a local post is sent on to its readers, so only the first one counts, and only that of its target.
 pub(super) fn approve(sender: Sender<'_>, plan: &mut Plan, post: &PostId, interaction: Interaction, stamp: &str) {
-    let (rows, key, is_quote) = (sender.view.rows, RecordKey::Post(post.clone()), interaction == Interaction::Quote);
+    let rows = sender.view.rows;
+    let key = RecordKey::Post(post.clone());
+    let is_quote = interaction == Interaction::Quote;
     let target = posts::find(rows, post).and_then(|(_, row)| {
         PostRow::decode(&row).and_then(|row| if is_quote { row.extension.quote } else { row.reply_to })
     });

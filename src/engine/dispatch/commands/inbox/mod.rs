@@ -123,7 +123,8 @@ fn set(toggle: &Toggle, value: Value) -> Operation {
 
 /// Writes the records that qualify a new follow or boost. They come first, so that no host has the toggle without them.
 fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
-    let (Sender { view, user, .. }, (collection, key)) = (sender, record(toggle));
+    let Sender { view, user, .. } = sender;
+    let (collection, key) = record(toggle);
     match toggle {
         Toggle::Follow(_) if sender.has_full_federation() && !view.is_on(user, collection, &key) => {
             let value = if moderation::is_silenced(view.rows, user) { Value::On } else { Value::Off };
@@ -150,7 +151,8 @@ fn restrict_boost(sender: Sender<'_>, plan: &mut Plan, post: &PostId, value: Val
 }
 
 fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> Result<(), Refusal> {
-    let (Sender { view, user, now, .. }, (collection, target)) = (sender, record(toggle));
+    let Sender { view, user, now, .. } = sender;
+    let (collection, target) = record(toggle);
     let arrivals = Arrivals::load(view.rows, user, key_of(uri));
     let known = arrivals.of(Purpose::Activity).len();
     let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);

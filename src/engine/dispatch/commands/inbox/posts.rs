@@ -40,7 +40,8 @@ fn post_id(sender: Sender<'_>, key: UserId) -> PostId {
 }
 
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &RemoteDraft) {
-    let (rows, id) = (sender.view.rows, post_id(sender, draft.post.key));
+    let rows = sender.view.rows;
+    let id = post_id(sender, draft.post.key);
     let incoming = Incoming { rows, post: &id, draft };
     if let Some((state, arrival)) = &draft.state {
         let stored = remote::federated(rows, &id).and_then(|federated| federated.remote);
@@ -69,7 +70,8 @@ fn would_seem_new(rows: &dyn Rows, draft: &RemoteDraft) -> bool {
 
 /// A count that the document omits keeps its last value.
 fn store_state(sender: Sender<'_>, plan: &mut Plan, id: &PostId, state: RemoteState) {
-    let (before, known) = (remote::state(sender.view.rows, id), Counter::new(sender.view.rows).post(id));
+    let before = remote::state(sender.view.rows, id);
+    let known = Counter::new(sender.view.rows).post(id);
     let count = |total: Option<u32>, known, before| {
         total.map(|total| total.saturating_sub(known)).or(before).filter(|count| *count > 0)
     };
@@ -85,14 +87,17 @@ fn store_state(sender: Sender<'_>, plan: &mut Plan, id: &PostId, state: RemoteSt
 }
 
 fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
-    let (Incoming { rows, draft, .. }, id) = (incoming, incoming.post.clone());
-    let (mentions, presentation) = (mentions(sender, draft), Some(Box::new(draft.presentation.clone())));
+    let Incoming { rows, draft, .. } = incoming;
+    let id = incoming.post.clone();
+    let mentions = mentions(sender, draft);
+    let presentation = Some(Box::new(draft.presentation.clone()));
     let federated =
         |remote, fetched| Some(Box::new(Federated { mentions: mentions.clone(), remote: Some(remote), fetched }));
     let edit = |plan: &mut Plan, poll: Option<Box<Poll>>, federated| {
         // An empty poll removes that of an earlier version, which only another host may know.
-        let (text, presentation, poll) =
-            (Some(draft.text.clone()), presentation.clone(), Some(poll.unwrap_or_default()));
+        let text = Some(draft.text.clone());
+        let presentation = presentation.clone();
+        let poll = Some(poll.unwrap_or_default());
         let change = build!(Change { text, presentation, poll, federated, ..Change::default() });
         plan.push_as(
             incoming.edit_id(),
@@ -104,7 +109,8 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
     plan.omitted.push(id.request.clone());
     // An edit may be all that is left of a post that has expired.
     if posts::request(rows, &id).is_none_or(|row| row.entries.is_empty() && !row.is_deleted()) {
-        let (poll, fetched) = (poll(draft, draft.backdated.unwrap_or(sender.now)), draft.backdated.map(|_| sender.now));
+        let poll = poll(draft, draft.backdated.unwrap_or(sender.now));
+        let fetched = draft.backdated.map(|_| sender.now);
         let approver = draft.approver.as_ref().filter(|_| mentions.len() < limits::POST_RECIPIENTS_MAX);
         let post = build!(NewPost {
             created: draft.backdated.map(Hlc::at),

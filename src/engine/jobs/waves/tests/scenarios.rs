@@ -48,7 +48,9 @@ fn expand(line: &str) -> Vec<String> {
 fn perform(host: &mut Host, labels: &mut BTreeMap<String, PostId>, line: &str) {
     let [sender, options, words] = Vec::from_iter(line.split('|').map(str::trim))[..] else { panic!("{line}") };
     let option = |name: &str| options.split(' ').find_map(|one| one.strip_prefix(name));
-    let (remote, path, parent) = (Remote(sender), host.fresh_id(), option("reply=").map(|label| labels[label].clone()));
+    let remote = Remote(sender);
+    let path = host.fresh_id();
+    let parent = option("reply=").map(|label| labels[label].clone());
     let visibility = if option("direct").is_some() { Visibility::Direct } else { Visibility::Public };
     let post = match (local(sender), option("follows=")) {
         (Some(who), Some(name)) => {
@@ -63,9 +65,11 @@ fn perform(host: &mut Host, labels: &mut BTreeMap<String, PostId>, line: &str) {
             build!(NewPost { reply_to: parent, visibility: Some(visibility), ..NewPost::new(text(words)) }),
         ),
         (None, None) => {
-            let (mut draft, mut content) = (remote.note(&path, words), remote.content(&path, words));
+            let mut draft = remote.note(&path, words);
+            let mut content = remote.content(&path, words);
             draft.mentions = Syntax::SecondWithHyphens.mentions(words).filter_map(local).map(user).collect();
-            (draft.parent, draft.visibility) = (parent, visibility);
+            draft.parent = parent;
+            draft.visibility = visibility;
             let picture = |name: &str| RemoteMedia {
                 url: remote.url(&path),
                 blurhash: Some(name.into()),
@@ -80,7 +84,9 @@ fn perform(host: &mut Host, labels: &mut BTreeMap<String, PostId>, line: &str) {
 
 /// Plays a day. Returns the posts of each case, and the number of notifications that are held.
 fn play(lines: &[String]) -> (Vec<u64>, usize) {
-    let ([mut host, _], mut labels, mut detector) = (hosts(), BTreeMap::new(), WaveDetector::default());
+    let [mut host, _] = hosts();
+    let mut labels = BTreeMap::new();
+    let mut detector = WaveDetector::default();
     (0..20).for_each(|number| drop(host.register(10 + number, &format!("m{number}"))));
     host.wall.0 += 8 * DAY;
     (0..40).for_each(|number| drop(host.register(30 + number, &format!("n{number}"))));

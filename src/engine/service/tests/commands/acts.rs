@@ -28,7 +28,8 @@ pub(super) fn upgraded() -> Host {
 }
 
 pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
-    let (command, rules) = (Action::Operations(vec![op]).into(), host.rules.clone());
+    let command = Action::Operations(vec![op]).into();
+    let rules = host.rules.clone();
     let request = CommandRequest { key: key(ANN), id: id.parse().unwrap(), command, rules, terms: Some(terms) };
     let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };
     result
@@ -36,7 +37,8 @@ pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> 
 
 #[test]
 fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
-    let (mut host, expired) = (upgraded(), build!(ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() }));
+    let mut host = upgraded();
+    let expired = build!(ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() });
     let error = act(&mut host, "a", expired, Operation::follow("bob")).unwrap_err();
     assert_eq!(error.reason(), Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", ActTerms::default(), Operation::follow("bob")).unwrap().created, 1);
@@ -68,7 +70,8 @@ fn older_clusters_and_other_clients_store_no_repeat() {
 
 #[test]
 fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
-    let (mut host, keyed) = (upgraded(), build!(ActTerms { is_keyed: true, ..ActTerms::default() }));
+    let mut host = upgraded();
+    let keyed = build!(ActTerms { is_keyed: true, ..ActTerms::default() });
     let text = |text: &str| Value::Text(text.parse().unwrap());
     let mut set =
         |collection, words| act(&mut host, "a", keyed, Operation::set_own(collection, text(words))).unwrap().created;
@@ -85,7 +88,8 @@ fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
 
 #[test]
 fn a_secret_gets_an_id_that_compaction_can_remove() {
-    let (mut host, keyed) = (upgraded(), build!(ActTerms { is_keyed: true, ..ActTerms::default() }));
+    let mut host = upgraded();
+    let keyed = build!(ActTerms { is_keyed: true, ..ActTerms::default() });
     act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: vec![7; 20] }))).unwrap();
     let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
     assert!(row.cause.request.uuid().is_some());
@@ -113,7 +117,8 @@ const SECOND: u64 = 1_000_000;
 
 /// The terms of a write that a user made, and its gateway sent, at this second.
 fn sent_at(second: u64) -> ActTerms {
-    let (at, end) = (Some(Wall(second * SECOND)), Some(Wall(second * SECOND + SECOND / 2)));
+    let at = Some(Wall(second * SECOND));
+    let end = Some(Wall(second * SECOND + SECOND / 2));
     build!(ActTerms { sent_at: at, acted_at: at, not_after: end, ..ActTerms::default() })
 }
 
@@ -123,7 +128,8 @@ fn follows_bob(host: &Host) -> bool {
 
 #[test]
 fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_host() {
-    let (mut slow, mut other) = (upgraded(), empty("b", 2 * SECOND));
+    let mut slow = upgraded();
+    let mut other = empty("b", 2 * SECOND);
     other.write(Write::RaiseVersion(limits::VERSION_13));
     other.pull(&slow);
     act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
@@ -131,7 +137,8 @@ fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_hos
     // Another client's write waits for the same commit.
     let queued =
         [(BOB, post("first"), None), (ANN, Operation::follow("bob"), Some(sent_at(1)))].map(|(who, op, terms)| {
-            let (command, rules) = (Action::Operations(vec![op]).into(), slow.rules.clone());
+            let command = Action::Operations(vec![op]).into();
+            let rules = slow.rules.clone();
             Write::Command(CommandRequest { key: key(who), id: "queued".parse().unwrap(), command, rules, terms })
         });
     slow.commit(queued.into());
@@ -170,7 +177,8 @@ fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
 #[test]
 fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
     let key_lifetime = Some(std::time::Duration::from_secs(100));
-    let (mut host, terms) = (upgraded(), build!(ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() }));
+    let mut host = upgraded();
+    let terms = build!(ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() });
     let created = [10, 109, 190, 199, 289, 291, 299, 5_000].map(|second| {
         host.wall = Wall(second * SECOND);
         act(&mut host, "key", terms, Operation::follow("bob")).unwrap().created

@@ -13,7 +13,8 @@ use gaggle_protocol::reads;
 
 #[test]
 fn a_long_report_is_rejected_as_an_act_and_accepted_in_a_released_message() {
-    let (mut host, comment) = (upgraded(), "x".repeat(limits::REPORT_COMMENT_CHARS_MAX + 1));
+    let mut host = upgraded();
+    let comment = "x".repeat(limits::REPORT_COMMENT_CHARS_MAX + 1);
     let report = Report { account: user(BOB), posts: Vec::new(), comment, classification: Classification::default() };
     let op = Operation::set(Collection::Report, RecordKey::Id(user(CAT)), Value::of(&report));
     let error = act(&mut host, "a", ActTerms::default(), op.clone()).unwrap_err();

@@ -71,11 +71,14 @@ fn decide(
     turn: usize,
     pick: &mut dyn FnMut(usize) -> usize,
 ) -> Vec<(UserId, Fact)> {
-    let (by, index) = ([ANN, BOB][pick(2)], pick(4));
-    let (account, is_local, may) =
-        (accounts()[index], index < 2, |account: &UserId| by == ANN || *account != user(CAT));
+    let by = [ANN, BOB][pick(2)];
+    let index = pick(4);
+    let is_local = index < 2;
+    let may = |account: &UserId| by == ANN || *account != user(CAT);
+    let account = accounts()[index];
     let some = Vec::from_iter(accounts().into_iter().filter(|one| *one == account || pick(3) == 0));
-    let (set, by) = (|value| Operation::set_account(of, format!("~{account}"), value), Some(by));
+    let set = |value| Operation::set_account(of, format!("~{account}"), value);
+    let by = Some(by);
     let (measure, impose, lift) = match of == Collection::Suspend {
         true => (strike::Measure::Suspend, Measure::Suspend, Measure::Unsuspend),
         false => (strike::Measure::Silence, Measure::Silence, Measure::Unsilence),
@@ -105,8 +108,8 @@ fn decide(
         }
         _ if is_local => {
             let Some(&(imposed, strike)) = model.decisions(account).get(pick(2)) else { return Vec::new() };
-            let (record, is_approved) =
-                (|of, value| vec![Operation::set(of, RecordKey::Id(strike), value)], pick(4) > 0);
+            let record = |of, value| vec![Operation::set(of, RecordKey::Id(strike), value)];
+            let is_approved = pick(4) > 0;
             host.moderate(None, record(Collection::Appeal, Value::of(&Appeal { account, text: "why".into() })));
             let decision = Value::of(&Decision { is_approved, base: String::new() });
             assert_eq!(host.moderate(by, record(Collection::AppealDecision, decision)), may(&account));
@@ -126,7 +129,9 @@ fn decide(
 }
 
 fn run(seed: u64) {
-    let (mut random, mut hosts, mut models) = (ChaCha8Rng::seed_from_u64(seed), hosts(), <[Model; 2]>::default());
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    let mut hosts = hosts();
+    let mut models = <[Model; 2]>::default();
     let mut pick = |below: usize| usize::try_from(random.next_u32()).unwrap() % below;
     let of = [Collection::Suspend, Collection::Silence][pick(2)];
     hosts[0].register(DAN, "dan");
@@ -134,7 +139,8 @@ fn run(seed: u64) {
         hosts[0].run_as_operator(Role::change(user(who), Some(role)).1);
     }
     for turn in 0..=60 {
-        let (side, now) = (pick(2), hosts[0].wall.max(hosts[1].wall).0 + 1_000_000);
+        let side = pick(2);
+        let now = hosts[0].wall.max(hosts[1].wall).0 + 1_000_000;
         hosts.iter_mut().for_each(|host| (host.wall.0, host.rules.is_cut_off) = (now, true));
         if turn % 60 == 0 || pick(6) == 0 {
             let [one, other] = &mut hosts;

@@ -107,7 +107,8 @@ fn a_revocation_reads_few_rows_even_with_thousands_of_devices() {
     };
     assert_eq!(host.write(Write::Batch(batch("b", 1, &(1..2_000).map(add).collect::<Vec<_>>()))), WriteOutcome::Done);
     let rows = Limited::new(&host.rows, 20);
-    let (held, id) = (host.store_state().vector, "i".parse().unwrap());
+    let held = host.store_state().vector;
+    let id = "i".parse().unwrap();
     let context = Context {
         intent: Default::default(),
         readers: gaggle_base::topology::Readers::Everybody,
@@ -249,7 +250,8 @@ fn the_device_list_fits_in_one_response() {
 fn expensive_rejected_requests_cannot_monopolise_a_commit() {
     let mut host = two_devices();
     for number in 0..200_u16 {
-        let (code, key) = (number.to_string(), gaggle_base::id::PublicKey(blake3::hash(&number.to_le_bytes()).into()));
+        let code = number.to_string();
+        let key = gaggle_base::id::PublicKey(blake3::hash(&number.to_le_bytes()).into());
         host.ask(1, WriteOp::offer_code(&code, Wall(host.wall.0 + MINUTE)).unwrap());
         let op = WriteOp::add_device("ann", code.parse().unwrap());
         host.try_ask_by(key, op.fixed_id().unwrap().as_str(), op).unwrap();
@@ -294,7 +296,9 @@ fn an_account_far_over_its_quota_can_only_revoke_devices() {
 
 #[test]
 fn a_login_during_an_unfinished_snapshot_is_valid_at_other_hosts() {
-    let (mut a, mut b, mut c) = (Host::new("a", 1_000), Host::new("b", 1_000), Host::new("c", 1_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 1_000);
+    let mut c = Host::new("c", 1_000);
     a.register(1, "ann");
     a.ask(1, WriteOp::set_password("a stretched password").unwrap());
     a.try_ask(2, "device", WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap())).unwrap();

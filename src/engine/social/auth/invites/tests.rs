@@ -119,7 +119,8 @@ fn a_lockout_revokes_every_credential_of_an_account() {
 /// A device that is added at a host that lacks the lockout is newer than the lockout, and so survives it.
 #[test]
 fn a_second_lockout_revokes_a_device_added_during_a_partition() {
-    let (mut a, mut b) = (three_users(), Host::new("b", 5_000));
+    let mut a = three_users();
+    let mut b = Host::new("b", 5_000);
     b.pull(&a);
     a.write(Write::RaiseVersion(3));
     a.operate(WriteOp::shut_out(user(1)).unwrap());
@@ -152,7 +153,8 @@ fn an_invite_expires_and_does_not_override_closed_registration() {
 #[test]
 fn a_stolen_process_key_gives_no_lasting_access_and_cannot_lock_operators_out() {
     let mut host = three_users();
-    let (code, never) = ("abcd-efgh", Wall(u64::MAX));
+    let code = "abcd-efgh";
+    let never = Wall(u64::MAX);
     host.operate(WriteOp::register("eve".parse().unwrap()));
     host.operate(WriteOp::offer_code(code, never).unwrap());
     let add = WriteOp::add_device("eve", code.parse().unwrap());

@@ -51,11 +51,13 @@ fn a_cancelled_draft_leaves_after_six_days_whatever_its_id_and_no_late_copy_brin
 
 #[test]
 fn the_address_of_a_sign_up_expires_by_the_steady_clock() {
-    let ([mut host, ..], key) = (cluster(), RecordKey::Id(user(BOB)));
+    let [mut host, ..] = cluster();
+    let key = RecordKey::Id(user(BOB));
     host.write(Write::RaiseVersion(limits::VERSION_15));
     let op =
         Operation::set(Collection::SignUpAddress, RecordKey::Id(user(BOB)), Value::of(&IpAddr::from([192, 0, 2, 1])));
-    let (id, rules) = (uuid_at(NOW, 0).into(), host.rules.clone());
+    let id = uuid_at(NOW, 0).into();
+    let rules = host.rules.clone();
     host.write(Write::Operation(OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All)));
     host.wall.0 += 365 * DAY;
     let left_at = |measured| {

@@ -102,7 +102,8 @@ fn an_account_stays_once_a_local_user_has_named_it() {
         vec![with_id(Collection::Report, Value::of(&report))],
         vec![with_id(Collection::ScheduledPost, Value::of(&later))],
     ] {
-        let (mut host, what) = (connected(), format!("{ops:?}"));
+        let mut host = connected();
+        let what = format!("{ops:?}");
         ops.into_iter().for_each(|op| host.run(ANN, op));
         expire_all(&mut host);
         assert!(is_known(&host, FAY), "{what}");
@@ -124,7 +125,8 @@ fn an_account_that_is_used_while_it_expires_is_restored() {
     for (is_followed, by_snapshot) in [(false, false), (false, true), (true, false), (true, true)] {
         let mut host = connected();
         meet_as(&mut host, FAY, "Fay");
-        let (profile, mut other) = (remote::profile(&host.rows, FAY.id()), current("b", Some(&host)));
+        let profile = remote::profile(&host.rows, FAY.id());
+        let mut other = current("b", Some(&host));
         expire(&mut host);
         assert!(!is_known(&host, FAY));
         other.wall = host.wall;

@@ -75,7 +75,8 @@ impl World {
         let poll = first.publish(ANN, build!(NewPost { poll, ..NewPost::new(text("well?")) }));
         let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
         hosts.push(first);
-        let (random, (sides, arrivals, expected)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());
+        let random = ChaCha8Rng::seed_from_u64(seed);
+        let (sides, arrivals, expected) = Default::default();
         Self { random, mutant, hosts, sides, poll, arrivals, expected }
     }
 
@@ -96,7 +97,8 @@ impl World {
     }
 
     fn write_post(&mut self, actor: Remote<'static>, path: &str) {
-        let (edits, words) = (self.roll(3), |version| format!("{} {path} {version}", actor.0));
+        let edits = self.roll(3);
+        let words = |version| format!("{} {path} {version}", actor.0);
         for version in 0..=edits {
             let mut draft = RemoteDraft { mentions: vec![user(ANN)], ..actor.note(path, &words(version)) };
             draft.post.updated = (version > 0).then_some(Wall(version));
@@ -112,11 +114,12 @@ impl World {
     /// Turns a toggle on and off. Gus uses one URI and takes an hour for each step. Returns 1 if it stays on.
     fn toggle(&mut self, actor: Remote<'static>, kind: &str, toggle: &Toggle) -> u32 {
         let has_one_uri = actor.0 == "gus";
-        let (stays_on, hours) = (self.roll(2), if has_one_uri { 2 } else { 0 });
+        let stays_on = self.roll(2);
+        let hours = if has_one_uri { 2 } else { 0 };
         let undone = self.roll(3 - stays_on * u64::from(has_one_uri));
         for round in 0..undone + stays_on {
-            let (uri, hour) =
-                (actor.url(&format!("{kind}{}", if has_one_uri { 0 } else { round })), to_usize(round) * hours);
+            let uri = actor.url(&format!("{kind}{}", if has_one_uri { 0 } else { round }));
+            let hour = to_usize(round) * hours;
             self.send_in(hour, actor, &Received::Toggle(uri.clone(), toggle.clone()));
             if round < undone {
                 let is_named = self.roll(2) == 0;
@@ -177,10 +180,12 @@ impl World {
             self.sides = [0, self.roll(2), self.roll(3)];
             self.replicate();
         }
-        let (at, skew) = (to_usize(self.roll(HOSTS as u64)), self.roll(5_000));
+        let at = to_usize(self.roll(HOSTS as u64));
+        let skew = self.roll(5_000);
         // A host notices a partition only after a while.
         let has_noticed = self.roll(2) == 0;
-        let (host, is_split) = (&mut self.hosts[at], self.sides != [0; HOSTS]);
+        let host = &mut self.hosts[at];
+        let is_split = self.sides != [0; HOSTS];
         host.wall = Wall(host.wall.0.max(NOW + number * 1_000 + skew));
         host.rules.is_cut_off = is_split && has_noticed;
         match (self.mutant, &mut received) {
@@ -206,7 +211,8 @@ impl World {
         notifications.sort();
         let QueryResponse::Profiles { profiles, .. } = host.response(ANN, Query::Profile(None)) else { panic!() };
         let details = host.view(ANN, &self.poll).unwrap().details;
-        let (followers, votes) = (profiles[0].followers, details.poll.as_ref().unwrap().votes);
+        let followers = profiles[0].followers;
+        let votes = details.poll.as_ref().unwrap().votes;
         Seen { posts, notifications, likes: details.likes, boosts: details.boosts, followers, votes }
     }
 }

@@ -150,7 +150,8 @@ fn steady_traffic_leaves_under_a_byte_for_each_entry() {
         expire_all(&mut host);
         (size(&host), host.store_state().entries)
     };
-    let (((rows, bytes), entries), ((rows_later, bytes_later), entries_later)) = (after(0..5), after(5..60));
+    let ((rows, bytes), entries) = after(0..5);
+    let ((rows_later, bytes_later), entries_later) = after(5..60);
     assert_eq!(rows_later, rows);
     assert!(((bytes_later - bytes) as u64) < entries_later - entries, "{bytes} and {bytes_later} bytes");
     assert_eq!(counts::verify(&host.rows), Some(Vec::new()));
@@ -268,7 +269,8 @@ proptest! {
         }
         let mut digests = BTreeSet::new();
         for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
-            let (mut by_log, mut by_snapshot) = (current("e", Some(&first)), current("f", None));
+            let mut by_log = current("e", Some(&first));
+let mut by_snapshot = current("f", None);
             for at in order {
                 by_log.pull(&hosts[at]);
                 by_snapshot.apply(&snapshot_parts(&hosts[at]));
@@ -284,7 +286,8 @@ proptest! {
 fn counts_stamps_and_previews_expire_with_their_posts() {
     let mut host = connected_at_13();
     let sizes = [0, 1, 2].map(|round| {
-        let (name, link) = (format!("guest{round}"), "https://news.example/".to_owned());
+        let name = format!("guest{round}");
+        let link = "https://news.example/".to_owned();
         let guest = Remote(&name);
         host.meet(guest);
         let state = Some((RemoteState { likes: Some(3), ..RemoteState::default() }, Arrival::Fetch));

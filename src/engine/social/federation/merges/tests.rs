@@ -32,7 +32,8 @@ fn partition(mut first: Host) -> (Host, Host) {
     second.wall.0 = first.wall.0 + HOUR / 60;
     second.pull(&first);
     second.requests = 1_000;
-    (first.rules.is_cut_off, second.rules.is_cut_off) = (true, true);
+    first.rules.is_cut_off = true;
+    second.rules.is_cut_off = true;
     (first, second)
 }
 
@@ -143,7 +144,8 @@ fn a_merge_by_snapshot_sends_the_same_corrections() {
 
 #[test]
 fn the_approval_of_an_ended_follow_does_not_cover_the_next_request() {
-    let (mut host, member) = (site(), Value::of(&ListMember { account: GIL.id() }));
+    let mut host = site();
+    let member = Value::of(&ListMember { account: GIL.id() });
     act(&mut host, "a", Collection::Follow, Value::On);
     let list = ListSettings::titled("geese");
     host.run(ANN, Operation::set(Collection::List, key(1, 0), Value::of(&list)));

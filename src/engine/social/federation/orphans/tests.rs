@@ -12,7 +12,8 @@ use gaggle_protocol::model::remote::RemoteContent;
 
 fn orphan(host: &mut Host, author: Remote<'_>, path: &str, parent: &str) -> PostId {
     let mut draft = author.note(path, path);
-    (draft.post.missing_parent, draft.mentions) = (Some(key_of(parent)), vec![user(ANN)]);
+    draft.post.missing_parent = Some(key_of(parent));
+    draft.mentions = vec![user(ANN)];
     host.store_with(author, draft, &RemoteContent { parent: Some(parent.to_owned()), ..author.content(path, path) })
 }
 
@@ -45,8 +46,10 @@ fn a_reply_keeps_the_parent_that_only_the_host_with_its_edit_had() {
     let [mut one, mut other] = two_hosts();
     let reply = orphan(&mut one, FAY, "reply", &EVE.url("root"));
     other.wall.0 += HOUR;
-    let (root, mut draft) = (other.store(EVE, "root", |_| {}), FAY.note("reply", "edited"));
-    (draft.parent, draft.post.updated) = (Some(root.clone()), Some(other.wall));
+    let root = other.store(EVE, "root", |_| {});
+    let mut draft = FAY.note("reply", "edited");
+    draft.parent = Some(root.clone());
+    draft.post.updated = Some(other.wall);
     other.store_with(FAY, draft, &RemoteContent { parent: Some(EVE.url("root")), ..FAY.content("reply", "edited") });
     other.pull(&one);
     merge(&mut one, &mut other);

@@ -125,7 +125,8 @@ fn an_activity_is_not_listed_before_its_post_is_visible() {
     host.publish(ANN, NewPost::new(text("hello")));
     let mut high_watermark = VersionVector::new();
     high_watermark.raise(host.origin, gaggle_base::id::Seq(host.store_state().vector.get(host.origin).0 - 1));
-    let (key, query) = (operator_id(), Query::Federation(FederationQuery::Outbox(None)));
+    let key = operator_id();
+    let query = Query::Federation(FederationQuery::Outbox(None));
     let request = QueryRequest::new(key, query, Readers::Everybody, high_watermark);
     let empty = Page::<(UserId, Outgoing)> { items: Vec::new(), next: None };
     assert_eq!(request.evaluate(&host.rows), Ok(QueryResponse::Value(Value::of(&empty))));
@@ -146,7 +147,8 @@ fn a_delete_also_reaches_boosters_and_formerly_mentioned_accounts() {
 fn a_scheduled_post_that_is_cancelled_in_a_partition_is_deleted_at_other_servers() {
     use gaggle_protocol::model::job::{ScheduledPost, Task};
     for is_cut_off in [false, true] {
-        let (mut host, key) = (connected(), UserId([7; 16]));
+        let mut host = connected();
+        let key = UserId([7; 16]);
         let post = new_post(Visibility::Public, "later");
         let scheduled = ScheduledPost { at: Wall(NOW + DAY), post, media: Vec::new(), created: None, failure: None };
         host.run(ANN, Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::of(&scheduled)));

@@ -125,7 +125,8 @@ fn the_follow_of_a_silenced_account_needs_approval() {
 
 #[test]
 fn votes_cause_one_update_in_each_period() {
-    let (mut host, poll) = (connected_at_13(), Poll::new(&["a".into(), "b".into()], 600));
+    let mut host = connected_at_13();
+    let poll = Poll::new(&["a".into(), "b".into()], 600);
     let post =
         host.publish(ANN, build!(NewPost { poll: Some(Box::new(poll.clone())), ..NewPost::new(text("which?")) }));
     host.drain();
@@ -140,7 +141,8 @@ fn votes_cause_one_update_in_each_period() {
 
 #[test]
 fn a_message_reaches_an_international_handle() {
-    let (mut host, mut draft) = (connected_at_13(), FAY.actor());
+    let mut host = connected_at_13();
+    let mut draft = FAY.actor();
     draft.actor.handle = "fay@xn--gnse-loa.example:8443".into();
     host.receive(FAY, Received::Actor(Box::new(draft)));
     let post = host.publish(ANN, new_post(Visibility::Direct, "@Fay@Gänse.example:8443 hello"));
@@ -174,10 +176,12 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
 
 /// A host that blocks Eve's domain, and one that does not know that.
 fn block_in_partition() -> (Host, Host) {
-    let (mut first, mut second) = (upgraded(connected_at_13()), upgraded(current("b", None)));
+    let mut first = upgraded(connected_at_13());
+    let mut second = upgraded(current("b", None));
     second.pull(&first);
     second.requests = 1_000;
-    let (id, op) = ("domain-1", sanction(Collection::Suspend, &EVE.handle(), Value::On));
+    let id = "domain-1";
+    let op = sanction(Collection::Suspend, &EVE.handle(), Value::On);
     let request =
         OperationRequest::from_parts(operator_key(), id.parse().unwrap(), op, first.rules.clone(), Scope::All);
     assert!(matches!(first.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));

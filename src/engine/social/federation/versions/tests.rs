@@ -24,7 +24,8 @@ struct Sent {
 }
 
 fn sent(arrival: Arrival, words: &str) -> Sent {
-    let (state, mentions) = (Some((RemoteState::default(), arrival)), vec![user(ANN)]);
+    let state = Some((RemoteState::default(), arrival));
+    let mentions = vec![user(ANN)];
     Sent { draft: RemoteDraft { state, mentions, ..EVE.note("1", words) }, content: EVE.content("1", words) }
 }
 
@@ -66,7 +67,8 @@ fn post() -> PostId {
 /// The texts of the post's versions. The post must show the last, and be marked as edited if there are several.
 #[track_caller]
 fn history(host: &Host) -> Vec<String> {
-    let (view, all) = (host.view(ANN, &post()).unwrap(), host.sees(ANN, Timeline::Versions(post())));
+    let view = host.view(ANN, &post()).unwrap();
+    let all = host.sees(ANN, Timeline::Versions(post()));
     assert_eq!((Some(&view.text), view.edited_at().is_some()), (all.last(), all.len() > 1));
     all
 }
@@ -188,7 +190,8 @@ fn an_update_without_a_date_can_replace_a_file_or_an_option() {
 
 #[test]
 fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
-    let (mut host, old) = (connected_at_13(), |words| sent(Arrival::Update, words));
+    let mut host = connected_at_13();
+    let old = |words| sent(Arrival::Update, words);
     let mut rendered_again = old("a");
     rendered_again.content.url = Some(EVE.url("page"));
     for version in [create("a"), rendered_again, old("b"), old("c"), old("b"), create("late")] {

@@ -34,7 +34,8 @@ fn mention(host: &mut Host, id: &str) {
 }
 
 fn checkpoint_command(host: &mut Host) -> Write {
-    let (id, command) = (host.fresh_id().parse().unwrap(), Action::CheckpointInbox(Hlc::ZERO).into());
+    let id = host.fresh_id().parse().unwrap();
+    let command = Action::CheckpointInbox(Hlc::ZERO).into();
     let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
     Write::Command(CommandRequest { key: key(ANN), id, command, rules, terms: None })
 }
@@ -104,7 +105,8 @@ fn the_first_page_says_whether_it_needs_a_checkpoint() {
         let Ok(QueryResponse::Notifications { inbox, .. }) = page else { panic!("{page:?}") };
         inbox.map(|state| state.needs_checkpoint)
     };
-    let ([mut here, mut there, _], end) = (hosts(), Hlc(u64::MAX));
+    let [mut here, mut there, _] = hosts();
+    let end = Hlc(u64::MAX);
     mention(&mut there, "late");
     mention(&mut here, "first");
     assert_eq!(needs_checkpoint(&here, Some(end), end), None);

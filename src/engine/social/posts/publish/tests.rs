@@ -154,7 +154,8 @@ fn a_snapshot_carries_audiences_locks_and_conversations() {
     let private = host.publish(ANN, new_post(Visibility::Private, "private"));
     let direct = host.publish(ANN, new_post(Visibility::Direct, "@dan direct"));
     let mut fresh = upgraded("b", 5_000);
-    let (mut at, vector) = (Some(Vec::new()), host.store_state().vector);
+    let mut at = Some(Vec::new());
+    let vector = host.store_state().vector;
     while let Some(from) = at {
         let chunk = crate::service::snapshot::read_chunk(&host.rows, &from, 200);
         at = chunk.next.clone();

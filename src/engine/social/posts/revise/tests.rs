@@ -17,7 +17,8 @@ use gaggle_base::limits;
 
 #[test]
 fn an_edit_that_one_host_admits_is_valid_at_other_hosts() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 1_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 1_000);
     a.register(1, "ann");
     a.try_ask(1, "post", say(&"x".repeat(950))).unwrap();
     let edit = |warning: String| {
@@ -77,7 +78,8 @@ fn an_edit_retried_at_another_host_does_not_undo_a_later_edit() {
     there.pull(&here);
     let edit = |text: &str, warning: &str| {
         let presentation = Presentation { warning: Some(warning.parse().unwrap()), ..Presentation::default() };
-        let (text, presentation) = (Some(text.parse().unwrap()), Some(Box::new(presentation)));
+        let text = Some(text.parse().unwrap());
+        let presentation = Some(Box::new(presentation));
         WriteOp::Revision(Revision { post: post.clone(), text, presentation })
     };
     here.try_ask(2, "e", edit("one", "first")).unwrap();

@@ -50,7 +50,9 @@ fn many_replies_do_not_displace_the_root_of_a_thread() {
     for _ in 0..limits::THREAD_POSTS_MAX / 2 {
         (1..=3).for_each(|who| drop(host.say(who, "answer", Some(&first))));
     }
-    let (user, of, limit) = (user(1), PostList::Thread(first), limits::ANSWER_POSTS_MAX);
+    let user = user(1);
+    let of = PostList::Thread(first);
+    let limit = limits::ANSWER_POSTS_MAX;
     let query = Query { user, question: newest_posts(of, limit) };
     let Answer::Posts { posts, .. } = host.read(&query).unwrap() else { panic!("not posts") };
     assert_eq!(posts[0].text, "first");

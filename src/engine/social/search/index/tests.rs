@@ -30,7 +30,8 @@ fn index_rows(host: &Host) -> Vec<(Vec<u8>, Vec<u8>)> {
 
 /// The terms of all dictionaries, before version 15.
 fn all_words(host: &Host) -> String {
-    let (mut all, mut term) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut term = Vec::new();
     for (_, page) in index_rows(host).iter().filter(|(key, _)| key.starts_with(b"j")) {
         for (shared, own, _) in super::dictionary(&[]).entries(page) {
             term.truncate(shared);
@@ -96,7 +97,8 @@ fn a_phrase_matches_across_punctuation() {
 #[test]
 fn deleted_and_edited_words_leave_the_index() {
     let mut host = three_users();
-    let (secret, typo) = (host.say(2, "my number is 5550199", None), host.say(2, "helo", None));
+    let secret = host.say(2, "my number is 5550199", None);
+    let typo = host.say(2, "helo", None);
     (0..80).for_each(|_| _ = host.post(2, "later"));
     index(&mut host);
     assert!(all_words(&host).contains("5550199") && all_words(&host).contains("helo"));
@@ -259,7 +261,8 @@ proptest! {
 
     #[test]
     fn a_search_finds_the_same_with_and_without_the_index(steps in prop::collection::vec(step(), 100..300)) {
-        let (mut host, mut other) = (three_users(), Host::new("b", 2));
+        let mut host = three_users();
+let mut other = Host::new("b", 2);
         let mut posts = Vec::new();
         other.pull(&host);
         for step in steps {

@@ -65,7 +65,8 @@ struct Live {
 impl Live {
     /// The streams are numbered from 0.
     fn new(host: &Host, streams: impl IntoIterator<Item = (UserId, StreamKind)>) -> Self {
-        let (readers, scope) = (Readers::Everybody, Scope::All);
+        let readers = Readers::Everybody;
+        let scope = Scope::All;
         let stream = |(feed, (user, kind))| StreamSubscription {
             is_for_app: false,
             feed: FeedId(feed),
@@ -75,7 +76,8 @@ impl Live {
             readers,
             scope,
         };
-        let (added, cursor) = ((0..).zip(streams).map(stream).collect(), host.store_state().vector);
+        let added = (0..).zip(streams).map(stream).collect();
+        let cursor = host.store_state().vector;
         let mut live = Self { index: StreamIndex::default(), added, cursor, before: Tables::default(), visited: 0 };
         assert_eq!(live.step(host), []);
         live
@@ -89,13 +91,15 @@ impl Live {
     fn step_to(&mut self, host: &Host, high_watermark: VersionVector) -> Vec<(u64, Result<usize, ErrorCode>)> {
         let all: Vec<_> = self.index.streams().chain(&self.added).cloned().collect();
         let expected = advance_streams(&host.rows, &self.cursor, &high_watermark, &all);
-        let (added, from) = (std::mem::take(&mut self.added), self.cursor.clone());
+        let added = std::mem::take(&mut self.added);
+        let from = self.cursor.clone();
         let read = LiveRead { epoch: host.epoch, removed: Vec::new(), added, from, high_watermark };
         let rows = Versioned { now: &host.rows, before: &self.before };
         let counted = Limited::new(&rows, usize::MAX);
         assert_eq!(self.index.advance(&counted, &read), expected);
         self.visited = usize::MAX - counted.left();
-        (self.before, self.cursor) = (host.rows.clone(), expected.1);
+        self.before = host.rows.clone();
+        self.cursor = expected.1;
         let steps = expected.0.into_iter();
         steps.map(|step| (step.feed.0, step.events.map(|events| events.len()).map_err(|error| error.code))).collect()
     }
@@ -110,11 +114,14 @@ fn newest_club() -> Host {
 #[test]
 fn a_post_and_a_private_delete_visit_no_more_rows_beside_2000_unrelated_streams() {
     let [few, many] = [1, 400].map(|accounts: u32| {
-        let (mut host, mut streams) = (newest_club(), vec![(user(BOB), StreamKind::Home)]);
+        let mut host = newest_club();
+        let mut streams = vec![(user(BOB), StreamKind::Home)];
         for number in 0..accounts {
-            let (key, name) = (PublicKey(blake3::hash(&number.to_be_bytes()).into()), format!("idle{number}"));
+            let key = PublicKey(blake3::hash(&number.to_be_bytes()).into());
+            let name = format!("idle{number}");
             host.try_ask_by(key, "first", WriteOp::register(name.parse().unwrap())).unwrap();
-            let (by, hashtag) = (StreamKind::By(name.clone()), StreamKind::Hashtag(name));
+            let by = StreamKind::By(name.clone());
+            let hashtag = StreamKind::Hashtag(name);
             let kinds = [StreamKind::Home, StreamKind::Direct, StreamKind::List(1), by, hashtag];
             streams.extend(kinds.map(|kind| (UserId::of(&key), kind)));
         }

@@ -51,8 +51,10 @@ fn summary(item: &FeedItem) -> String {
 
 /// Returns the events that each stream delivers after a cursor, in steps of at most `entries_max` entries.
 fn delivered(host: &Host, from: &VersionVector, entries_max: usize) -> Vec<Vec<String>> {
-    let (feeds, shown) = (feeds(), host.store_state().vector);
-    let (mut from, mut delivered) = (from.clone(), vec![Vec::new(); feeds.len()]);
+    let feeds = feeds();
+    let shown = host.store_state().vector;
+    let mut from = from.clone();
+    let mut delivered = vec![Vec::new(); feeds.len()];
     while !from.covers(&shown) {
         let (steps, reached) = advance_by(entries_max, usize::MAX, &host.rows, &from, &shown, &feeds);
         for step in steps {
@@ -76,8 +78,10 @@ fn each_stream_delivers_the_events_of_its_timeline() {
     host.ask(1, WriteOp::join("carl"));
     host.ask(2, WriteOp::edit(news.clone(), "#news for all".parse().unwrap()));
     host.ask(3, WriteOp::delete(reply.clone()));
-    let (edited, deleted) = ("edited: #news for all", format!("deleted {}", reply.request));
-    let (text, deleted) = ("#news for all", deleted.as_str());
+    let edited = "edited: #news for all";
+    let deleted = format!("deleted {}", reply.request);
+    let text = "#news for all";
+    let deleted = deleted.as_str();
     // The reply was deleted before the streams advanced, so they deliver only its delete.
     let expected: [&[&str]; 7] = [
         &[text, edited, deleted, "boost undone"],
@@ -270,7 +274,8 @@ fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, ac
         7 => set(Setting::Boost, Value::Off),
         8 => set(Setting::Bookmark, Value::On),
         10 | 11 => {
-            let (value, subject) = (if *action == 10 { Value::On } else { Value::Off }, "news".parse().unwrap());
+            let value = if *action == 10 { Value::On } else { Value::Off };
+            let subject = "news".parse().unwrap();
             Some(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(subject), value }))
         }
         9 => about.clone().map(|post| WriteOp::edit(post, format!("{at} #news @{name}").parse().unwrap())),
@@ -300,7 +305,8 @@ proptest! {
         let mut other = Host::new("b", 1_000);
         other.pull(&one);
         let start = one.store_state().vector;
-        let (mut hosts, mut posts) = ([one, other], Vec::new());
+        let mut hosts = [one, other];
+let mut posts = Vec::new();
         for (at, action) in actions.iter().enumerate() {
             if at == meet {
                 let [one, other] = &mut hosts;
@@ -342,8 +348,8 @@ fn further_streams_of_one_user_cost_few_extra_lookups() {
     let from = host.store_state().vector;
     (0..50).for_each(|_| drop(host.post(2, "#news")));
     let lookups = |count: u64| {
-        let (rows, feeds) =
-            (Limited::new(&host.rows, usize::MAX), Vec::from_iter((0..count).map(|feed| home(feed, 1))));
+        let rows = Limited::new(&host.rows, usize::MAX);
+        let feeds = Vec::from_iter((0..count).map(|feed| home(feed, 1)));
         assert_eq!(advance(&rows, &from, &host.store_state().vector, &feeds).0.len(), feeds.len());
         usize::MAX - rows.left()
     };

@@ -32,7 +32,8 @@ pub(super) fn position(rows: &dyn Rows) -> Option<Vec<u8>> {
 /// Writes the cards of up to `max` further accounts.
 pub(super) fn step(rows: &mut dyn RowsMut, max: usize) {
     let Some(from) = position(rows) else { return };
-    let (mut span, max) = (Span { table: Table::Users, prefix: Vec::new(), from }, max.min(STEP_ACCOUNTS));
+    let mut span = Span { table: Table::Users, prefix: Vec::new(), from };
+    let max = max.min(STEP_ACCOUNTS);
     let found = Vec::from_iter(std::iter::from_fn(|| span.take(rows)).map(|source| source.key).take(max + 1));
     found.iter().take(max).filter_map(|key| keys::parse_user(key)).for_each(|user| refresh(rows, user));
     rows.put(Table::Meta, POSITION, &rows::encode(&found.get(max)));

@@ -49,7 +49,8 @@ impl<'a> Derived<'a> {
 
     /// The items of a dated index within a range, in its order. The caller applies the range's limit.
     pub(crate) fn dated(self, index: Index<'_>, range: TimeRange) -> impl Iterator<Item = (Hlc, UserId)> + use<'a> {
-        let (prefix, key) = (index.key(&[]), |at| index.key(&keys::timestamp_of(at)));
+        let prefix = index.key(&[]);
+        let key = |at| index.key(&keys::timestamp_of(at));
         let bound = |at, account: Option<UserId>| account.map_or_else(|| key(at), |account| index.dated(at, account));
         let from = range.after.map_or_else(|| prefix.clone(), |after| keys::end(&bound(after, range.after_account)));
         let to = range.before.map_or_else(|| keys::end(&prefix), |before| bound(before, range.before_account));

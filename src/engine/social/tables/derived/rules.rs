@@ -164,7 +164,8 @@ impl Keys {
     }
 
     fn add_record(&mut self, rows: &dyn Rows, owner: UserId, at: Timestamp, record: &Record) {
-        let (collection, value) = (record.collection, &record.value);
+        let collection = record.collection;
+        let value = &record.value;
         if matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX) {
             let count = if *value == Value::Off { Count::Tombstones } else { Count::Live };
             self.push(Index::Records(owner, collection).count(count));
@@ -245,7 +246,8 @@ fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
 
 /// The visibility of the item before a timestamp in an author's list, if that is a restricted post.
 fn previous_restriction(rows: &dyn Rows, author: UserId, at: Timestamp) -> Option<Visibility> {
-    let (list, mut previous) = (Topic::By(author).key(), None);
+    let list = Topic::By(author).key();
+    let mut previous = None;
     rows.descend(Table::Topics, &list, &keys::listed(&list, at, author), &mut |key, value| {
         previous = Item::parse(Table::Topics, key, value).filter(|item| item.kind == Kind::Post);
         Walk::Stop

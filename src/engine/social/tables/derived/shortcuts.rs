@@ -153,7 +153,8 @@ fn local_row(key: &[u8], row: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
 pub(super) fn step(rows: &mut dyn RowsMut, max: usize) {
     let mut next = position(rows).unwrap_or(Position::Accounts(Vec::new()));
     if let Position::Accounts(from) = next {
-        let (mut span, max) = (Span { table: Table::Users, prefix: Vec::new(), from }, max.min(STEP_ACCOUNTS));
+        let mut span = Span { table: Table::Users, prefix: Vec::new(), from };
+        let max = max.min(STEP_ACCOUNTS);
         let found = Vec::from_iter(std::iter::from_fn(|| span.take(rows)).map(|source| source.key).take(max + 1));
         for user in found.iter().take(max).filter_map(|key| keys::parse_user(key)) {
             Account::load(rows, user).write(rows, insert);
@@ -192,7 +193,8 @@ pub(crate) fn withdraw(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, old: O
 
 /// Updates the rows after an effect was written or removed.
 pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Option<(&Cause, &Payload)>) {
-    let (user, collection) = (effect.user, Collection::of_key(effect.subject).filter(|_| effect.kind == Kind::Record));
+    let user = effect.user;
+    let collection = Collection::of_key(effect.subject).filter(|_| effect.kind == Kind::Record);
     let is_item = new.is_some() && (effect.kind == Kind::Post || collection == Some(Collection::Boost));
     let note =
         collection.filter(|of| NOTES.contains(of)).and_then(|of| Some((of, keys::parse_user(&effect.subject[1..])?)));

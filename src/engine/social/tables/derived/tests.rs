@@ -26,7 +26,8 @@ type Recipe = (u8, u32, u32, u8);
 
 fn operation((kind, who, other, value): Recipe, posts: &[PostId]) -> (u32, Operation) {
     let post = posts[if other % 2 == 0 { 0 } else { other as usize / 2 % posts.len() }].clone();
-    let (other, toggle) = (name(other % ACCOUNTS), if value == 0 { Value::Off } else { Value::On });
+    let other = name(other % ACCOUNTS);
+    let toggle = if value == 0 { Value::Off } else { Value::On };
     let op = match kind {
         0 => Operation::post(text("hello #vote")),
         1 => Operation::reply(post, text("hello")),
@@ -77,8 +78,10 @@ proptest! {
             if step % 16 == 0 {
                 heal(&mut sites);
             }
-            let (site, (who, op)) = (&mut sites[side], operation(recipe, &posts));
-            let (is_post, write) = (matches!(op, Operation::Post(_)), site.write(who, op));
+            let site = &mut sites[side];
+let (who, op) = operation(recipe, &posts);
+            let is_post = matches!(op, Operation::Post(_));
+let write = site.write(who, op);
             if matches!(site.host.write(write), WriteOutcome::Request(Ok(_))) && is_post {
                 posts.push(PostId { author: user(who), request: site.last_id() });
             }

@@ -17,7 +17,8 @@ fn expected(rows: &dyn Rows, key: &[u8]) -> Option<(Vec<Vec<u8>>, Vec<u8>)> {
     let (at, author) = keys::parse_listed(key)?;
     let stored = rows.get(Table::Posts, &posts::key(author, at))?;
     let row = PostRow::decode(&stored)?;
-    let (entries, post) = (row.cause.entries.clone(), row.into_post()?);
+    let entries = row.cause.entries.clone();
+    let post = row.into_post()?;
     let all = posts::topics(author, &post).into_iter().map(|topic| keys::listed(&topic.key(), at, author));
     let value = rows::encode(&TopicRow { entries, kind: Kind::Post, subject: post.subject() });
     Some((all.filter(|key| LOCAL_LISTS.contains(&key[0])).collect(), value))

@@ -105,7 +105,8 @@ fn refresh(rows: &mut dyn RowsMut, state: &State, mut span: Span, max: usize) {
 
 /// The first span that waits for an update.
 pub(super) fn pending(rows: &dyn Rows) -> Option<Span> {
-    let (start, mut found) = (Index::Pending.key(&[]), None);
+    let start = Index::Pending.key(&[]);
+    let mut found = None;
     rows.ascend(Table::Meta, &start, &keys::end(&start), &mut |key, from| {
         found = key[start.len()..].split_first().and_then(|(table, prefix)| {
             Some(Span { table: *Table::ALL.get(usize::from(*table))?, prefix: prefix.to_vec(), from: from.to_vec() })

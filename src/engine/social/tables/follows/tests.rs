@@ -138,7 +138,8 @@ proptest::proptest! {
         let other = replica_of(&one);
         let mut hosts = [one, other];
         for (side, who, id, kind, detail) in steps {
-            let (id, op) = (format!("r{id}"), operation(kind, detail, &posts));
+            let id = format!("r{id}");
+let op = operation(kind, detail, &posts);
             if hosts[side].request(who, &id, op.clone()).is_ok() && matches!(op, Operation::Post(_)) {
                 posts.push(PostId { author: user(who), request: id.parse().unwrap() });
             }

@@ -13,7 +13,8 @@ use gaggle_base::id::{UserId, VersionVector};
 
 #[test]
 fn the_later_claim_of_a_name_gets_a_suffix_and_loses_nothing_else() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 2_000);
     a.register(1, "Ann");
     b.register(2, "ann");
     b.post(2, "from the other side");
@@ -52,7 +53,8 @@ fn a_suffix_grows_until_it_is_unique() {
 
 #[test]
 fn an_account_is_listed_once_either_registration_is_visible() {
-    let (mut a, mut b) = (Host::new("a", 1_000), Host::new("b", 2_000));
+    let mut a = Host::new("a", 1_000);
+    let mut b = Host::new("b", 2_000);
     a.register(1, "ann");
     b.register(1, "ann");
     let shown = b.store_state().vector;

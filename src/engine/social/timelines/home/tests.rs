@@ -46,7 +46,8 @@ fn home_includes_boosts_and_omits_replies_to_unfollowed_accounts() {
 fn home_omits_a_boost_soon_after_the_post_or_another_boost() {
     let mut host = three_users();
     host.join(1, "carl");
-    let (own, joined) = (host.say(1, "mine", None), host.say(2, "of bob", None));
+    let own = host.say(1, "mine", None);
+    let joined = host.say(2, "of bob", None);
     let unfollowed = PostId { author: user(4), request: "far".parse().unwrap() };
     host.register(4, "dora");
     host.try_ask(4, "far", WriteOp::post("of a stranger".parse().unwrap())).unwrap();

@@ -100,7 +100,8 @@ fn a_page_after_a_cursor_does_not_read_what_is_before_or_after_it() {
 /// Hosts write in long alternating runs under load, or if their users are active at different times of the day.
 #[test]
 fn a_page_after_a_cursor_is_cheap_with_alternating_hosts_and_truncated_logs() {
-    let (mut host, mut other) = (Host::new("a", 1_000), Host::new("b", 1_000));
+    let mut host = Host::new("a", 1_000);
+    let mut other = Host::new("b", 1_000);
     host.register(1, "ann");
     let mut since = VersionVector::new();
     for turn in 0..20 {
@@ -140,7 +141,8 @@ fn a_page_does_not_count_the_likes_of_omitted_posts() {
 /// this reader and all others.
 #[test]
 fn an_old_page_does_not_read_all_newer_posts() {
-    let (mut host, mut other) = (Host::new("a", 1_000), Host::new("b", 1_000_000));
+    let mut host = Host::new("a", 1_000);
+    let mut other = Host::new("b", 1_000_000);
     host.register(1, "ann");
     host.register(2, "bob");
     (0..5_000).for_each(|number| drop(host.post(1, &number.to_string())));
@@ -167,7 +169,8 @@ fn an_old_page_does_not_read_all_newer_posts() {
 /// Once a log is truncated, only the rows of the posts show which of them come after a cursor.
 #[test]
 fn paging_advances_past_a_host_with_few_entries_after_truncation() {
-    let (mut host, mut other) = (Host::new("a", 2_000_000), Host::new("b", 1_000));
+    let mut host = Host::new("a", 2_000_000);
+    let mut other = Host::new("b", 1_000);
     host.register(1, "ann");
     host.register(2, "bob");
     host.register(3, "carl");
@@ -179,7 +182,8 @@ fn paging_advances_past_a_host_with_few_entries_after_truncation() {
     (0..30).for_each(|number| drop(host.post(2, &format!("a{number}"))));
     let shown = host.store_state().vector;
     host.write(Write::Truncate(shown.clone()));
-    let (mut since, mut delivered) = (VersionVector::new(), Vec::new());
+    let mut since = VersionVector::new();
+    let mut delivered = Vec::new();
     while !since.covers(&shown) && delivered.len() < 100 {
         let page = timeline(&host.rows, &shown, 10, Some(&since), None, None);
         delivered.extend(page.posts.into_iter().map(|post| post.text));
@@ -223,7 +227,8 @@ proptest! {
             prop_assert_eq!(&lines.posts[..], &whole.posts[index..]);
         }
         // Pages from an empty cursor, each from where the last one ended, make the whole.
-        let (mut since, mut pages) = (VersionVector::new(), Vec::new());
+        let mut since = VersionVector::new();
+let mut pages = Vec::new();
         while since != shown {
             let page = timeline(&host.rows, &shown, limit, Some(&since), None, None);
             prop_assert!(!page.more && page.posts.len() <= limit as usize);
@@ -256,7 +261,8 @@ proptest! {
     #[test]
     fn a_page_is_the_same_after_the_log_is_truncated(recipes in recipes(), seen in prop::array::uniform3(0..12_u64), limit in 1..9_u32) {
         let logs = logs(&recipes);
-        let (whole, mut short) = (host_with_all(&logs), host_with_all(&logs));
+        let whole = host_with_all(&logs);
+let mut short = host_with_all(&logs);
         let shown = whole.store_state().vector;
         prop_assert_eq!(short.write(Write::Truncate(shown.clone())), WriteOutcome::Done);
         let since = ["a", "b", "c"].into_iter().zip(seen).map(|(host, seq)| (origin(host), Seq(seq))).collect();

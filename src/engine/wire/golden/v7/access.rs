@@ -19,7 +19,8 @@ pub(super) fn samples() -> Vec<Sample> {
     let terms = InviteTerms { max_uses: 3, note: "choir".into() };
     let invite = OpenInvite { id: user(), terms, created: Hlc(400), until: Wall(500), uses: 1 };
     let email = Some(EmailAddress { address: address(), confirmation: Some("abcd".into()) });
-    let (key, name) = (PublicKey([7; 32]), "ann".parse().unwrap());
+    let key = PublicKey([7; 32]);
+    let name = "ann".parse().unwrap();
     let sign_up = SignUp { key, name, reason: "tea".into(), email: Some(address()), device: "Firefox".into() };
     vec![
         sample("Query.Invites", RequestBody::Query(Query::Invites(Wall(400)))),

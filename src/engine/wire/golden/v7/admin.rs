@@ -30,7 +30,8 @@ pub(super) fn samples() -> Vec<Sample> {
         classification: Classification { category: Category::Violation, rules: vec![7] },
     };
     let triage = Triage { resolved: Some((user(), Hlc(400))), assigned: Some(user()), classification: None };
-    let (id, event) = (|| RecordKey::Id(user()), Event::new("suspend_account").account(user()).detail("hé"));
+    let id = || RecordKey::Id(user());
+    let event = Event::new("suspend_account").account(user()).detail("hé");
     vec![
         query("Query.Admin.Site", AdminQuery::Site),
         query("Query.Admin.Account", AdminQuery::Account("ann".into())),

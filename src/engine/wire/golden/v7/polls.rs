@@ -35,7 +35,8 @@ fn preview() -> LinkPreview {
 }
 
 fn writes() -> Vec<Sample> {
-    let (quote, quote_policy) = (Some(post_id()), Some(QuotePolicy::Followers));
+    let quote = Some(post_id());
+    let quote_policy = Some(QuotePolicy::Followers);
     let op = Operation::Post(build!(NewPost {
         poll: Some(poll()),
         quote: quote.clone(),
@@ -49,7 +50,8 @@ fn writes() -> Vec<Sample> {
         sample(&format!("Payload.{collection:?}"), Payload::Record(record))
     };
     let job = |name, task| {
-        let (key, value) = (RecordKey::Id(post_id().author), Value::of(&Job::new(task, Wall(9))));
+        let key = RecordKey::Id(post_id().author);
+        let value = Value::of(&Job::new(task, Wall(9)));
         sample(name, Payload::Record(Record::from_parts(Collection::Job, key, value)))
     };
     vec![
@@ -76,8 +78,12 @@ fn reads() -> Vec<Sample> {
         ..Quote::from_parts(QuoteState::Accepted)
     });
     let details = &mut post.details;
-    (details.poll, details.quote, details.preview) = (Some(Box::new(view)), Some(quote), Some(Box::new(preview())));
-    (details.quote_policy, details.may_quote, details.quotes) = (Some(QuotePolicy::Public), Some(true), Some(2));
+    details.poll = Some(Box::new(view));
+    details.quote = Some(quote);
+    details.preview = Some(Box::new(preview()));
+    details.quote_policy = Some(QuotePolicy::Public);
+    details.may_quote = Some(true);
+    details.quotes = Some(2);
     let days = vec![build!(Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4, ..Activity::default() })];
     let trend = build!(Trend { preview: Some(preview()), ..Trend::from_parts("tea".into(), days.clone()) });
     let query = |name, query| sample(name, RequestBody::Query(query));

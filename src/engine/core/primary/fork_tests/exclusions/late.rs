@@ -20,7 +20,9 @@ impl Branch {
 
     /// The events of Bob's home stream after a cursor.
     fn events(&self, since: &VersionVector) -> Result<Vec<&'static str>, ErrorCode> {
-        let (user, kind, readers) = (UserId::of(&BOB), StreamKind::Home, Readers::Everybody);
+        let user = UserId::of(&BOB);
+        let kind = StreamKind::Home;
+        let readers = Readers::Everybody;
         let stream = StreamSubscription {
             is_for_app: false,
             feed: FeedId(1),

@@ -22,7 +22,8 @@ use gaggle_protocol::model::requests::query::Timeline;
 /// Indexes the posts with `#café` as a build would that does not know the last letter.
 fn misindex(site: &mut Site) {
     let [right, wrong] = ["café", "caf"].map(|tag| Topic::Hashtag(tag.into()).key());
-    let (before, all) = (Meta::load(&site.host.rows), site.host.rows.table(Table::Topics));
+    let before = Meta::load(&site.host.rows);
+    let all = site.host.rows.table(Table::Topics);
     let mut rows = Digested::new(&mut site.host.rows, Table::Posts);
     for (key, value) in all.iter().filter(|(key, _)| key.starts_with(&right)) {
         rows.delete(Table::Topics, key);
@@ -80,7 +81,8 @@ fn a_check_of_the_store_still_notices_a_lost_row_of_those_lists() {
 fn a_hashtag_with_an_unknown_letter_replicates_but_is_not_admitted() {
     let decode = |tag: &str| rows::decode::<Hashtag>(&rows::encode(&tag));
     assert_eq!(["", "Tag", "a b", "a\0", "12", "a\u{85}"].map(decode), [const { None }; 6]);
-    let (mut site, tag) = (Site::new(limits::VERSION_10, 1), decode("a\u{50000}").unwrap());
+    let mut site = Site::new(limits::VERSION_10, 1);
+    let tag = decode("a\u{50000}").unwrap();
     let follow = Set { setting: Setting::FollowTag, subject: Subject::Tag(tag.clone()), value: set::Value::On };
     let entries = batch("b", 1, &[entry("b", 1, 10, 1, "id", Payload::Set(follow))]);
     assert_eq!(site.host.write(Write::Batch(entries)), WriteOutcome::Done);
