@@ -115,7 +115,8 @@ impl WebFinger {
 
 /// A local name as other servers get it. They reject `~`, and a hyphen at either end. No local name has a dot.
 pub fn published_name(name: &str) -> String {
-    let (start, end) = (if name.starts_with('-') { "_." } else { "" }, if name.ends_with('-') { "._" } else { "" });
+    let start = if name.starts_with('-') { "_." } else { "" };
+    let end = if name.ends_with('-') { "._" } else { "" };
     format!("{start}{}{end}", name.to_ascii_lowercase().replace('~', "."))
 }
 

@@ -136,7 +136,8 @@ fn of_table(text: &str, delimiter: u8) -> DomainList {
     let mut reader = ReaderBuilder::new();
     reader.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
     let known = COLUMNS.map(title);
-    let (mut list, mut header) = (DomainList::default(), None);
+    let mut list = DomainList::default();
+    let mut header = None;
     // With valid UTF-8 in memory and rows of any length, the reader has no errors.
     for row in reader.from_reader(text.as_bytes()).records().flatten() {
         let line = row.as_slice();

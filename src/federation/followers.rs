@@ -107,7 +107,8 @@ mod tests {
 
     #[test]
     fn every_form_of_a_collection_is_read_whole() {
-        let (page, many) = ("https://a.example/2", Vec::from_iter((0..2_000).map(|number| number.to_string())));
+        let page = "https://a.example/2";
+        let many = Vec::from_iter((0..2_000).map(|number| number.to_string()));
         for (document, expected) in [
             (json!({"type": "OrderedCollection", "orderedItems": many}), Some((2_000, false))),
             (json!({"type": "Collection", "first": page}), Some((0, true))),

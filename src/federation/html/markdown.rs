@@ -7,7 +7,8 @@ use crate::limits::HTML_BYTES_MAX;
 
 /// Markdown as HTML that still needs sanitising. An image becomes a link.
 pub(crate) fn from_markdown(markdown: &str) -> String {
-    let (mut html, mut open) = (String::new(), Vec::new());
+    let mut html = String::new();
+    let mut open = Vec::new();
     for event in Parser::new_ext(markdown, Options::ENABLE_STRIKETHROUGH) {
         // Each use of a link reference repeats its target, so the output can far exceed the input.
         if html.len() > 2 * HTML_BYTES_MAX {

@@ -40,7 +40,8 @@ fn numbering(list: &StartTag<()>, length: i32) -> Option<(i32, i32)> {
 
 /// The number of items in each list, in the order of their starts.
 fn list_lengths(html: &str) -> Vec<i32> {
-    let (mut lengths, mut open) = (Vec::new(), Vec::new());
+    let mut lengths = Vec::new();
+    let mut open = Vec::new();
     for token in fragment_tokens(html) {
         if let Token::StartTag(tag) = &token {
             match (tag.name.as_slice(), open.last()) {
@@ -82,9 +83,12 @@ pub(crate) fn line(text: &str, chars_max: usize) -> String {
 /// Markdown.
 pub fn to_text(html: &str) -> String {
     // `link` has the open link's target, and the text before the link.
-    let (mut text, mut link, mut pre_depth) = (String::new(), None::<(String, String)>, 0_usize);
+    let mut text = String::new();
+    let mut link = None::<(String, String)>;
+    let mut pre_depth = 0_usize;
     // The next number and the step of each open list, and where the marker of the last item ends.
-    let (mut lists, mut marker_end) = (Vec::<Option<(i32, i32)>>::new(), 0);
+    let mut lists = Vec::<Option<(i32, i32)>>::new();
+    let mut marker_end = 0;
     let mut lengths = std::iter::once_with(|| list_lengths(html)).flatten();
     for token in fragment_tokens(html) {
         if let Token::String(string) = &token {

@@ -24,7 +24,8 @@ fn rule(value: &Value) -> Option<Rule> {
 }
 
 pub(super) fn stamp(value: &Value) -> Result<Stamp, ParseError> {
-    let (id, author) = (value.required("id")?, value.required("attributedTo")?);
+    let id = value.required("id")?;
+    let author = value.required("attributedTo")?;
     if !same_origin(&id, &author) {
         return Err(ParseError::ForeignAuthor);
     }

@@ -35,7 +35,9 @@ pub fn parse(bytes: &[u8]) -> Result<Document, ParseError> {
 }
 
 fn check_depth(bytes: &[u8]) -> Result<(), ParseError> {
-    let (mut depth, mut in_string, mut bytes) = (0_usize, false, bytes.iter());
+    let mut depth = 0_usize;
+    let mut in_string = false;
+    let mut bytes = bytes.iter();
     while let Some(byte) = bytes.next() {
         match byte {
             b'"' => in_string = !in_string,

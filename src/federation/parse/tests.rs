@@ -97,7 +97,8 @@ fn only_the_actors_own_objects_are_trusted() {
 
 #[test]
 fn activities_give_their_objects() {
-    let (object, target) = (url(POST), url(BOB));
+    let object = url(POST);
+    let target = url(BOB);
     for (changes, expected) in [
         (json!({ "type": "Delete", "object": { "type": "Tombstone", "id": POST } }), Kind::Delete(url(POST))),
         (json!({ "type": "EmojiReact" }), Kind::Like(url(POST))),

@@ -18,7 +18,8 @@ const EXPONENT: U2048 = U2048::from_u32(65537);
 /// A new private key in PKCS #8 format.
 pub(super) fn pkcs8() -> Result<Vec<u8>, Unspecified> {
     loop {
-        let (a, b) = (prime()?, prime()?);
+        let a = prime()?;
+        let b = prime()?;
         if let Some(key) = private_key(&a.max(b), &a.min(b)) {
             let algorithm = der::write(der::SEQUENCE, &[der::RSA]);
             let key = der::write(der::OCTET_STRING, &[&key]);
@@ -44,13 +45,15 @@ fn prime() -> Result<U2048, Unspecified> {
 /// The PKCS #1 key for primes `p > q`, if it meets the conditions of FIPS 186-4, appendix B.3.
 fn private_key(p: &U2048, q: &U2048) -> Option<Vec<u8>> {
     let inverse = |value: &U2048, modulus: U2048| value.invert_mod(&modulus.to_nz().into_option()?).into_option();
-    let (p1, q1) = (*p - U2048::ONE, *q - U2048::ONE);
+    let p1 = *p - U2048::ONE;
+    let q1 = *q - U2048::ONE;
     let d = inverse(&EXPONENT, p1.resize::<{ U1024::LIMBS }>().lcm(&q1.resize()))?;
     // Close primes and a small private exponent both make the modulus easy to factor.
     if (*p - q).bit_width() <= U1024::BITS - 99 || d.bit_width() <= U1024::BITS {
         return None;
     }
-    let (dp, dq) = (inverse(&EXPONENT, p1)?, inverse(&EXPONENT, q1)?);
+    let dp = inverse(&EXPONENT, p1)?;
+    let dq = inverse(&EXPONENT, q1)?;
     let fields = [&U2048::ZERO, &p.wrapping_mul(q), &EXPONENT, &d, p, q, &dp, &dq, &inverse(q, *p)?];
     Some(der::write(der::SEQUENCE, &[&fields.map(integer).concat()]))
 }

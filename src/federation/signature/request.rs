@@ -133,7 +133,8 @@ impl Request<'_> {
 
 /// The `name=value` pairs of a list, with quotes still on the values. A separator inside quotes does not count.
 pub(super) fn parameters(text: &str, separator: char) -> impl Iterator<Item = (&str, &str)> {
-    let (mut is_quoted, mut is_escaped) = (false, false);
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     let parts = text.split(move |c| {
         is_quoted ^= c == '"' && !is_escaped;
         is_escaped = c == '\\' && !is_escaped;

@@ -34,7 +34,9 @@ fn key() -> SigningKey {
 }
 
 fn request<'a>(headers: &'a [(&'a str, &'a str)]) -> Request<'a> {
-    let (scheme, authority, path_and_query) = ("https", "a.example:8443", "/inbox?a=1");
+    let scheme = "https";
+    let authority = "a.example:8443";
+    let path_and_query = "/inbox?a=1";
     Request { method: "POST", scheme, authority, path_and_query, headers, body: BODY, now_seconds: NOW }
 }
 
@@ -73,7 +75,8 @@ fn our_signature_is_the_one_that_openssl_makes() {
 
 #[test]
 fn a_signature_holds_only_for_its_request() {
-    let (headers, pem) = (signed("POST", Some(BODY)), key().public_pem());
+    let headers = signed("POST", Some(BODY));
+    let pem = key().public_pem();
     let headers = borrowed(&headers);
     let good = request(&headers);
     let check = |request| Signature::parse(&request).map(|signature| signature.verify(&pem));
@@ -153,7 +156,8 @@ fn rfc_9421_verifies_with_rsa_and_ed25519_but_not_with_a_short_key() {
          \"@signature-params\": {input}"
     );
     let parse = |signature: &str, now_seconds| {
-        let (input, signature) = (format!("sig1={input}"), format!("other=:AA==:, sig1=:{signature}:"));
+        let input = format!("sig1={input}");
+        let signature = format!("other=:AA==:, sig1=:{signature}:");
         let headers = [("Content-Digest", digest.as_str()), ("Signature-Input", &input), ("Signature", &signature)];
         Signature::parse(&Request { now_seconds, ..request(&headers) })
     };
