@@ -41,10 +41,12 @@ pub(super) fn strip(bytes: &[u8], format: ImageFormat) -> Result<Option<(Format,
 }
 
 fn count(frames: Frames<'_>) -> Result<usize, MediaError> {
-    let (mut count, mut pixels) = (0, 0);
+    let mut count = 0;
+    let mut pixels = 0;
     for frame in frames {
         let (width, height) = frame?.buffer().dimensions();
-        (count, pixels) = (count + 1, pixels + u64::from(width) * u64::from(height));
+        count += 1;
+        pixels += u64::from(width) * u64::from(height);
         if count > FRAMES_MAX || pixels > PIXELS_MAX {
             return Err(MediaError::TooLarge(format!(
                 "An animation can have at most {FRAMES_MAX} frames, and {PIXELS_MAX} pixels in all. Upload it as a video"

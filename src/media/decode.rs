@@ -42,9 +42,12 @@ pub(super) fn decode(
 
 /// Decodes to RGBA within one buffer. For the largest pictures, a second one would take 250 MB.
 fn rgba(decoder: impl ImageDecoder) -> Result<RgbaImage, MediaError> {
-    let ((width, height), colour) = (decoder.dimensions(), decoder.color_type());
-    let (channels, pixel_bytes) = (usize::from(colour.channel_count()), usize::from(colour.bytes_per_pixel()));
-    let (count, sample_bytes) = (width as usize * height as usize, pixel_bytes / channels);
+    let (width, height) = decoder.dimensions();
+    let colour = decoder.color_type();
+    let channels = usize::from(colour.channel_count());
+    let pixel_bytes = usize::from(colour.bytes_per_pixel());
+    let count = width as usize * height as usize;
+    let sample_bytes = pixel_bytes / channels;
     if colour == ColorType::Rgba8 || sample_bytes > 2 {
         return Ok(DynamicImage::from_decoder(decoder)?.into_rgba8());
     }
@@ -95,7 +98,8 @@ fn jpeg(bytes: &[u8], pixels_max: u64, pixels_needed: u64) -> Result<Decoded, Me
     };
     check_size(size(decoder.dimensions()), pixels_max)?;
     let orientation = decoder.exif().and_then(|exif| Orientation::from_exif_chunk(exif));
-    let (icc, stored) = (decoder.icc_profile(), decoder.input_colorspace());
+    let icc = decoder.icc_profile();
+    let stored = decoder.input_colorspace();
     let scale = [JpegScale::Eighth, JpegScale::Quarter, JpegScale::Half].into_iter().find(|scale| {
         let (width, height) = size(decoder.scaled_dimensions(*scale));
         u64::from(width) * u64::from(height) >= pixels_needed

@@ -28,7 +28,8 @@ pub(super) fn decode(bytes: &[u8], pixels_max: u64, pixels_needed: u64, folder: 
     check_size(picture.size, pixels_max)?;
     let [left, top, width, height] = crop(&picture).ok_or_else(unreadable)?;
     let divisor = u32::try_from((u64::from(width) * u64::from(height) / pixels_needed).isqrt()).unwrap_or(1).max(1);
-    let (scaled_width, scaled_height) = (width.div_ceil(divisor), height.div_ceil(divisor));
+    let scaled_width = width.div_ceil(divisor);
+    let scaled_height = height.div_ceil(divisor);
     let samples = |tiles: &Tiles, options: &str, format: &str| {
         let (columns, rows) = tiles.grid;
         let arguments = format!(

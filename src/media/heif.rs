@@ -60,7 +60,8 @@ impl<'a> Reader<'a> {
     /// Reads the version and the flags that begin a box. Returns them, after the width of item ids, which grows in the
     /// version `wide_since`.
     fn header(&mut self, wide_since: u32) -> Option<(usize, u32, u32)> {
-        let (version, flags) = (self.number(1)?, self.number(3)?);
+        let version = self.number(1)?;
+        let flags = self.number(3)?;
         Some((if version < wide_since { 2 } else { 4 }, version, flags))
     }
 }
@@ -93,13 +94,17 @@ pub(super) fn crop(picture: &Primary<'_>) -> Option<[u32; 4]> {
     let Some(aperture) = property(&picture.properties, b"clap") else { return Some([0, 0, full_width, full_height]) };
     let mut reader = Reader(aperture);
     let mut halves = || (2 * i64::from(reader.number(4)?.cast_signed())).checked_div(reader.number(4)?.into());
-    let (width, height, x, y) = (halves()? / 2, halves()? / 2, halves()?, halves()?);
+    let width = halves()? / 2;
+    let height = halves()? / 2;
+    let x = halves()?;
+    let y = halves()?;
     let span = |full: u32, length: i64, offset: i64| {
         let length = u32::try_from(length).ok().filter(|length| (1..=full).contains(length))?;
         let slack = i64::from(full - length);
         Some((u32::try_from(((slack + offset) / 2).clamp(0, slack)).ok()?, length))
     };
-    let ((left, width), (top, height)) = (span(full_width, width, x)?, span(full_height, height, y)?);
+    let (left, width) = span(full_width, width, x)?;
+    let (top, height) = span(full_height, height, y)?;
     Some([left, top, width, height])
 }
 
@@ -124,7 +129,8 @@ fn append_frame(stream: &mut Vec<u8>, configuration: &[u8], frame: &[u8]) -> Opt
     let mut sets = Reader(configuration.get(21..)?);
     let width = (sets.length(1)? & 3) + 1;
     for _ in 0..sets.number(1)? {
-        let (_type, count) = (sets.number(1)?, sets.number(2)?);
+        let _type = sets.number(1)?;
+        let count = sets.number(2)?;
         (0..count).try_for_each(|_| append(&mut sets, 2))?;
     }
     let mut units = Reader(frame);
@@ -174,12 +180,15 @@ impl<'a> Items<'a> {
         let widths = reader.length(2)?;
         let [offset_width, length_width, base_width, index_width] = [12, 8, 4, 0].map(|shift| (widths >> shift) & 15);
         for _ in 0..reader.number(id_width)? {
-            let (id, method) = (reader.number(id_width)?, if version == 0 { 0 } else { reader.number(2)? & 15 });
-            let (_other_file, base) = (reader.number(2)?, reader.length(base_width)?);
+            let id = reader.number(id_width)?;
+            let method = if version == 0 { 0 } else { reader.number(2)? & 15 };
+            let _other_file = reader.number(2)?;
+            let base = reader.length(base_width)?;
             let mut data = Vec::new();
             for _ in 0..reader.number(2)? {
                 reader.bytes(if version == 0 { 0 } else { index_width })?;
-                let (start, length) = (base.checked_add(reader.length(offset_width)?)?, reader.length(length_width)?);
+                let start = base.checked_add(reader.length(offset_width)?)?;
+                let length = reader.length(length_width)?;
                 if id == item && data.len() <= self.file.len() {
                     let source = if method == 0 { self.file } else { self.reader(b"idat")?.0 };
                     data.extend(source.get(start..)?.get(..length)?);
@@ -195,7 +204,8 @@ impl<'a> Items<'a> {
     /// The columns and rows of a grid, and its tiles.
     fn grid(&self, item: u32) -> Option<((u32, u32), Vec<u32>)> {
         let [0, _, rows, columns, ..] = self.data(item)?[..] else { return None };
-        let (columns, rows) = (u32::from(columns) + 1, u32::from(rows) + 1);
+        let columns = u32::from(columns) + 1;
+        let rows = u32::from(rows) + 1;
         let (_, tiles) = self.references(b"dimg")?.into_iter().find(|(from, _)| *from == item)?;
         (tiles.len() <= TILES_MAX && u32::try_from(tiles.len()) == Ok(columns * rows))
             .then_some(((columns, rows), tiles))
@@ -206,7 +216,8 @@ impl<'a> Items<'a> {
         let (width, ..) = self.reader(b"iref")?.header(1)?;
         let read = |reference: &Atom| {
             let mut reader = Reader(self.content(reference));
-            let (from, count) = (reader.number(width)?, reader.number(2)?);
+            let from = reader.number(width)?;
+            let count = reader.number(2)?;
             Some((from, (0..count).map(|_| reader.number(width)).collect::<Option<Vec<_>>>()?))
         };
         let all = children_after(self.file, self.atom(b"iref")?, 4)?;

@@ -19,9 +19,11 @@ pub(super) fn strip(file: &mut Vec<u8>) -> Result<Streams, MediaError> {
         start += 10 + footer + size.iter().fold(0, |size, byte| size << 7 | usize::from(byte & 0x7f));
     }
     start += file.iter().skip(start).take_while(|byte| **byte == 0).count();
-    let (mut end, mut micros) = (start, 0);
+    let mut end = start;
+    let mut micros = 0;
     while let Some((bytes, duration)) = file.get(end..).and_then(frame).filter(|(bytes, _)| end + bytes <= file.len()) {
-        (end, micros) = (end + bytes, micros + duration);
+        end += bytes;
+        micros += duration;
     }
     // What follows the frames must be a tag or an incomplete last frame. Anything else would be lost audio.
     let rest = file.get(end..).unwrap_or_default();

@@ -81,7 +81,8 @@ fn erase_times(file: &mut [u8], parent: &Atom, path: &[&[u8; 4]]) -> Option<()> 
 /// Zeroes all media data outside these ranges.
 fn keep_samples(file: &mut [u8], top: &[Atom], mut kept: Vec<Range<usize>>) {
     kept.sort_unstable_by_key(|range| range.start);
-    let (mut kept, mut at) = (kept.into_iter().peekable(), 0);
+    let mut kept = kept.into_iter().peekable();
+    let mut at = 0;
     for data in top.iter().filter(|atom| &atom.kind == b"mdat").map(|atom| &atom.body) {
         at = at.max(data.start);
         while let Some(range) = kept.next_if(|range| range.start < data.end) {
@@ -94,13 +95,15 @@ fn keep_samples(file: &mut [u8], top: &[Atom], mut kept: Vec<Range<usize>>) {
 
 /// The bytes of the samples that a sample table lists; `None` if any are outside the file.
 fn chunks(file: &[u8], table: &Atom) -> Option<Vec<Range<usize>>> {
-    let (sizes, runs) = (body(file, table, &[b"stsz"])?, body(file, table, &[b"stsc"])?);
+    let sizes = body(file, table, &[b"stsz"])?;
+    let runs = body(file, table, &[b"stsc"])?;
     let (offsets, width) = match body(file, table, &[b"stco"]) {
         Some(offsets) => (offsets, 4),
         None => (body(file, table, &[b"co64"])?, 8),
     };
     let mut ranges = Vec::new();
-    let (mut run, mut sample) = (0, 0_usize);
+    let mut run = 0;
+    let mut sample = 0_usize;
     for chunk in 0..usize_at(offsets, 4)? {
         // A run gives the number of samples in each chunk from its first one on, counted from 1.
         if run + 1 < usize_at(runs, 4)? && usize_at(runs, 8 + (run + 1) * 12)? == chunk + 1 {
@@ -138,6 +141,7 @@ fn duration_ms(header: &[u8]) -> Option<u32> {
 /// The size in a track header, after the rotation of its matrix.
 fn display_size(header: &[u8]) -> Option<(u32, u32)> {
     let matrix = if *header.first()? == 0 { 40 } else { 52 };
-    let (width, height) = (u32_at(header, matrix + 36)? >> 16, u32_at(header, matrix + 40)? >> 16);
+    let width = u32_at(header, matrix + 36)? >> 16;
+    let height = u32_at(header, matrix + 40)? >> 16;
     Some(if u32_at(header, matrix)? == 0 { (height, width) } else { (width, height) })
 }

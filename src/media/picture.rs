@@ -133,7 +133,8 @@ fn resize(picture: RgbaImage, (width, height): (u32, u32)) -> Result<RgbaImage, 
     // The resizer would multiply the alpha into a copy.
     let alpha = (!is_opaque(&picture)).then(MulDiv::new);
     let source = Image::from_vec_u8(picture.width(), picture.height(), picture.into_raw(), PixelType::U8x4);
-    let (mut source, mut scaled) = (source.map_err(MediaError::damaged)?, Image::new(width, height, PixelType::U8x4));
+    let mut source = source.map_err(MediaError::damaged)?;
+    let mut scaled = Image::new(width, height, PixelType::U8x4);
     alpha.iter().try_for_each(|alpha| alpha.multiply_alpha_inplace(&mut source)).map_err(MediaError::damaged)?;
     let options = ResizeOptions::new()
         .resize_alg(ResizeAlg::Convolution(FilterType::CatmullRom))

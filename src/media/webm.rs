@@ -31,7 +31,11 @@ pub(super) fn strip(file: &mut [u8]) -> Result<Streams, MediaError> {
 /// browser's recording.
 fn strip_checked(file: &mut [u8]) -> Option<Streams> {
     let mut streams = Streams::new(Format::WebM, Format::WebM);
-    let (mut at, mut clusters, mut size, mut scale_ns, mut duration) = (0, 0_u64, (0, 0), 1_000_000, None);
+    let mut at = 0;
+    let mut clusters = 0_u64;
+    let mut size = (0, 0);
+    let mut scale_ns = 1_000_000;
+    let mut duration = None;
     while at < file.len() {
         let (id, id_bytes) = varint(file, at)?;
         let (length, length_bytes) = varint(file, at + id_bytes)?;
@@ -66,7 +70,8 @@ fn strip_checked(file: &mut [u8]) -> Option<Streams> {
     }
     let duration =
         duration.and_then(|ticks| std::time::Duration::try_from_secs_f64(ticks * f64::from(scale_ns) / 1e9).ok());
-    (streams.size, streams.duration_ms) = (size, duration.and_then(|duration| duration.as_millis().try_into().ok()));
+    streams.size = size;
+    streams.duration_ms = duration.and_then(|duration| duration.as_millis().try_into().ok());
     (clusters > 0).then_some(streams)
 }
 
