@@ -47,8 +47,11 @@ pub(super) async fn accept_all(
 ) {
     let clients = Places::new(limits::CLIENTS_MAX, limits::ADDRESS_CLIENTS_MAX);
     let verified = Places::new(HANDSHAKES_VERIFIED_MAX, ADDRESS_HANDSHAKES_MAX);
-    let (mut rates, start) = (Budget::new(ADDRESS_RATE.0, ADDRESS_RATE.1), tokio::time::Instant::now());
-    let (mut handshakes, mut pool, mut counted) = (JoinSet::new(), Pool::default(), start);
+    let mut rates = Budget::new(ADDRESS_RATE.0, ADDRESS_RATE.1);
+    let start = tokio::time::Instant::now();
+    let mut handshakes = JoinSet::new();
+    let mut pool = Pool::default();
+    let mut counted = start;
     loop {
         let incoming = tokio::select! {
             incoming = endpoint.accept() => incoming,
@@ -160,7 +163,9 @@ fn begin_handshake(
     server: &ServerConfig,
     pool: &mut Pool,
 ) -> Option<(Arc<Meter>, ZeroRttAccepted)> {
-    let (addr, mut server, transport) = (incoming.remote_address(), server.clone(), transport::accepting());
+    let addr = incoming.remote_address();
+    let mut server = server.clone();
+    let transport = transport::accepting();
     let config = Arc::downgrade(&transport);
     server.transport_config(transport);
     let connecting = incoming.accept_with(Arc::new(server));

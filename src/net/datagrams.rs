@@ -151,7 +151,8 @@ mod tests {
         const SLOT: usize = 4_000;
         let mut metas = [RecvMeta::default(); BATCH_SIZE];
         for (meta, (len, stride)) in metas.iter_mut().zip([(2_500, 1_000), (3_000, 3_000), (0, 0), (7, 7)]) {
-            (meta.len, meta.stride) = (len, stride);
+            meta.len = len;
+            meta.stride = stride;
         }
         let bytes = (0..SLOT * BATCH_SIZE).map(|at| u8::try_from(at / 1_000).unwrap()).collect();
         let mut batch = Batch { bytes, metas, filled: 4, next: (0, 0), unreported: 0 };

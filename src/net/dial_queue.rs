@@ -80,7 +80,8 @@ mod tests {
 
     #[test]
     fn the_newest_attempt_that_still_waits_goes_next() {
-        let (queues, [busy, other]) = (DialQueues::default(), [1, 2].map(|port| ([127, 0, 0, 1], port).into()));
+        let queues = DialQueues::default();
+        let [busy, other] = [1, 2].map(|port| ([127, 0, 0, 1], port).into());
         let start = |addr| queues.enqueue(addr).try_recv().unwrap();
         let mut running: Vec<_> = (0..RUNNING_MAX).map(|_| start(busy)).collect();
         let [mut oldest, mut newer, given_up] = [(); 3].map(|()| queues.enqueue(busy));

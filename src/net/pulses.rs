@@ -97,7 +97,8 @@ impl PulseSender {
 
     /// Sends a pulse without waiting. It is lost if the socket's buffer is full.
     pub fn send(&self, pulse: Pulse) -> io::Result<()> {
-        let (destination, contents) = (self.connection.remote_address(), &self.key.seal(pulse));
+        let destination = self.connection.remote_address();
+        let contents = &self.key.seal(pulse);
         self.socket.try_send(&Transmit { destination, ecn: None, contents, segment_size: None, src_ip: None })
     }
 }
@@ -163,7 +164,8 @@ mod tests {
     #[test]
     fn only_intact_pulses_reach_the_reader_with_their_key() {
         let readers = PulseReaders::default();
-        let (mut first, mut second) = (readers.insert(key(1)), readers.insert(key(2)));
+        let mut first = readers.insert(key(1));
+        let mut second = readers.insert(key(2));
         let intact = sealed(1, 300);
         for at in 0..intact.len() {
             let mut damaged = intact.clone();

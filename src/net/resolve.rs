@@ -91,7 +91,8 @@ mod tests {
     #[test]
     fn a_resolver_that_hangs_or_fails_leaves_the_last_address() {
         static CACHE: Cache = Cache(Mutex::new(BTreeMap::new()));
-        let (old, new) = (IpAddr::from([192, 0, 2, 1]), IpAddr::from([192, 0, 2, 2]));
+        let old = IpAddr::from([192, 0, 2, 1]);
+        let new = IpAddr::from([192, 0, 2, 2]);
         assert_eq!(CACHE.get("a", Duration::ZERO, move |_| vec![old]), [old]);
         let (release, hangs) = std::sync::mpsc::channel::<()>();
         assert_eq!(CACHE.get("a", Duration::ZERO, move |_| hangs.recv().map_or(Vec::new(), |()| vec![old])), [old]);

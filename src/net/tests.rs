@@ -34,7 +34,8 @@ fn here() -> SocketAddr {
 
 fn node() -> (NodeEndpoint, SocketAddr, PublicKey) {
     let node = NodeEndpoint::bind(here(), Identity::generate().unwrap()).unwrap();
-    let (addr, key) = (node.local_addr().unwrap(), node.public_key());
+    let addr = node.local_addr().unwrap();
+    let key = node.public_key();
     (node, addr, key)
 }
 
@@ -73,9 +74,12 @@ async fn both_ends_prove_their_keys() {
 
 #[tokio::test]
 async fn an_untrusted_peer_gets_a_small_receive_window() {
-    let ((a, ..), (b, addr, key)) = (node(), node());
-    let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
-    let (mut stream, bytes) = (dialed.open_uni().await.unwrap(), vec![0; 512 << 10]);
+    let (a, ..) = node();
+    let (b, addr, key) = node();
+    let dialed = a.dial_peer(addr, key).await.unwrap();
+    let taken = accept(&b).await;
+    let mut stream = dialed.open_uni().await.unwrap();
+    let bytes = vec![0; 512 << 10];
     assert!(timeout(Duration::from_millis(500), stream.write_all(&bytes)).await.is_err());
     taken.widen();
     timeout(SOON, stream.write_all(&bytes)).await.unwrap().unwrap();
@@ -85,7 +89,8 @@ async fn an_untrusted_peer_gets_a_small_receive_window() {
 async fn one_client_endpoint_serves_several_users_and_anonymous_clients() {
     let (node, addr, key) = node();
     let client = ClientEndpoint::bind().unwrap();
-    let (ann, bob) = (Identity::generate().unwrap(), Identity::generate().unwrap());
+    let ann = Identity::generate().unwrap();
+    let bob = Identity::generate().unwrap();
     for user in [Some(&ann), Some(&bob), None] {
         let link = client.dial(addr, Some(key), user).await.unwrap();
         let taken = accept(&node).await;
@@ -110,7 +115,8 @@ async fn a_key_other_than_the_pinned_one_is_rejected() {
 #[tokio::test]
 async fn a_client_with_a_stolen_certificate_is_refused() {
     let (node, addr, key) = node();
-    let (victim, thief) = (Identity::generate().unwrap(), Identity::generate().unwrap());
+    let victim = Identity::generate().unwrap();
+    let thief = Identity::generate().unwrap();
     let dialer = Endpoint::client(here()).unwrap();
     for alpn in [Alpn::Peer, Alpn::Client] {
         let crypto = tls::dialing(alpn, Some(key), Some(stolen(&victim, &thief))).unwrap();
@@ -125,7 +131,8 @@ async fn a_client_with_a_stolen_certificate_is_refused() {
 
 #[tokio::test]
 async fn a_server_with_a_stolen_certificate_is_refused() {
-    let (victim, thief) = (Identity::generate().unwrap(), Identity::generate().unwrap());
+    let victim = Identity::generate().unwrap();
+    let thief = Identity::generate().unwrap();
     let crypto = tls::accepting(stolen(&victim, &thief)).unwrap();
     let server = Endpoint::server(ServerConfig::with_crypto(Arc::new(crypto)), here()).unwrap();
     let addr = server.local_addr().unwrap();
@@ -218,7 +225,8 @@ async fn datagrams_pass_between_processes_only() {
     assert_eq!(timeout(SOON, taken.read_datagram()).await.unwrap().unwrap(), beat);
     taken.send_datagram(vec![8]).unwrap();
     assert_eq!(timeout(SOON, dialed.read_datagram()).await.unwrap().unwrap(), [8]);
-    let (length, max) = (limits::HEARTBEAT_BYTES_MAX + 1, limits::HEARTBEAT_BYTES_MAX);
+    let length = limits::HEARTBEAT_BYTES_MAX + 1;
+    let max = limits::HEARTBEAT_BYTES_MAX;
     assert_eq!(dialed.send_datagram(vec![0; length]), Err(DatagramError::TooLong { length, max }));
     let client = client();
     let _link = client.dial(b_addr, Some(b_key), None).await.unwrap();
@@ -227,12 +235,14 @@ async fn datagrams_pass_between_processes_only() {
 
 #[tokio::test]
 async fn pulses_arrive_with_their_own_connection() {
-    let ((a, ..), (b, addr, key)) = (node(), node());
+    let (a, ..) = node();
+    let (b, addr, key) = node();
     let mut ends = Vec::new();
     for number in [1, 2] {
-        let (dialed, taken) = (a.dial_peer(addr, key).await.unwrap(), accept(&b).await);
-        let (pulse, pulses) =
-            (build!(Pulse { is_quiet: true, ..Pulse::from_parts(number) }), b.pulses(&taken).unwrap());
+        let dialed = a.dial_peer(addr, key).await.unwrap();
+        let taken = accept(&b).await;
+        let pulse = build!(Pulse { is_quiet: true, ..Pulse::from_parts(number) });
+        let pulses = b.pulses(&taken).unwrap();
         ends.push((a.pulse_sender(&dialed).unwrap(), pulse, pulses, taken));
     }
     for (sender, pulse, pulses, _) in &mut ends {
@@ -420,7 +430,8 @@ fn a_key_file_is_private_and_created_once() {
     assert_eq!((mode(&path), mode(path.parent().unwrap())), (0o600, 0o700));
     assert_eq!(fs::read_dir(path.parent().unwrap()).unwrap().count(), 1);
 
-    let (one, two) = (Identity::load(&path).unwrap(), Identity::load(&path).unwrap());
+    let one = Identity::load(&path).unwrap();
+    let two = Identity::load(&path).unwrap();
     assert_eq!(one.derive("x"), two.derive("x"));
     assert_ne!(one.derive("x"), one.derive("y"));
     assert_eq!(tls::key_of(&one.make_certificate().unwrap()), Some(two.public_key()));
@@ -507,7 +518,8 @@ fn a_bad_public_key_changes_nothing() {
 #[test]
 fn an_invalid_public_key_file_is_read_again() {
     let folder = tempfile::tempdir().unwrap();
-    let (n1, one): (ProcessId, _) = ("n1".parse().unwrap(), PublicKey([1; 32]));
+    let n1: ProcessId = "n1".parse().unwrap();
+    let one = PublicKey([1; 32]);
     let write = |text: String| {
         let path = folder.path().join("n1.pub");
         fs::write(&path, text).unwrap();
@@ -531,10 +543,12 @@ fn close_codes_are_unique() {
 
 #[tokio::test]
 async fn ecn_marks_are_not_received() {
-    let (socket, sender) = (socket::bind(here()).unwrap(), std::net::UdpSocket::bind(here()).unwrap());
+    let socket = socket::bind(here()).unwrap();
+    let sender = std::net::UdpSocket::bind(here()).unwrap();
     SockRef::from(&sender).set_tos_v4(EcnCodepoint::Ce as u32).unwrap();
     sender.send_to(b"hello", socket.local_addr().unwrap()).unwrap();
-    let (mut bytes, mut meta) = ([0; 100], [RecvMeta::default()]);
+    let mut bytes = [0; 100];
+    let mut meta = [RecvMeta::default()];
     let mut buffers = [IoSliceMut::new(&mut bytes)];
     let received = std::future::poll_fn(|cx| socket.poll_recv(cx, &mut buffers, &mut meta));
     assert_eq!(timeout(SOON, received).await.unwrap().unwrap(), 1);
