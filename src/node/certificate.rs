@@ -107,7 +107,8 @@ impl Certificate {
             let chain = CertificateDer::pem_slice_iter(&read_pem(&self.cert)?).collect::<Result<_, _>>()?;
             Ok(KeyedChain::new(chain, PrivateKeyDer::from_pem_slice(&read_pem(&self.key)?)?)?)
         };
-        let (cert, key) = (self.cert.display(), self.key.display());
+        let cert = self.cert.display();
+        let key = self.key.display();
         load()
             .map_err(|error| io::Error::other(format!("cannot use the certificate {cert} with the key {key}: {error}")))
     }
@@ -177,8 +178,10 @@ mod tests {
         let files = Certificate { cert: folder.path().join("c.pem"), key: folder.path().join("c.key") };
         let pem = |kind, der: &[u8]| format!("-----BEGIN {kind}-----\n{}\n-----END {kind}-----\n", BASE64.encode(der));
         let renew = |last_day| {
-            let (key, mut params) = (KeyPair::generate().unwrap(), CertificateParams::default());
-            (params.not_before, params.not_after) = (date_time_ymd(1970, 1, 2), date_time_ymd(1970, 1, 1));
+            let key = KeyPair::generate().unwrap();
+            let mut params = CertificateParams::default();
+            params.not_before = date_time_ymd(1970, 1, 2);
+            params.not_after = date_time_ymd(1970, 1, 1);
             params.not_after += Duration::from_secs(last_day * DAY);
             std::fs::write(&files.cert, pem("CERTIFICATE", params.self_signed(&key).unwrap().der())).unwrap();
             pem("PRIVATE KEY", &key.serialize_der())

@@ -23,7 +23,8 @@ pub fn memory_bytes() -> u64 {
             let invalid = |_: &_| tracing::warn!("ignoring {MEMORY}={text}: it must be a number of megabytes");
             Some(text.trim().parse::<u64>().inspect_err(invalid).ok()?.saturating_mul(1_000_000))
         });
-        let (info, groups) = (rustix::system::sysinfo(), fs::read_to_string("/proc/self/cgroup").unwrap_or_default());
+        let info = rustix::system::sysinfo();
+        let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
         let limits = given.into_iter().chain(cgroup_limit(Path::new("/sys/fs/cgroup"), &groups));
         limits.fold(info.totalram.saturating_mul(info.mem_unit.into()), u64::min)
     });

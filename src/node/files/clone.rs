@@ -35,7 +35,8 @@ pub(super) async fn send(out: &mut SendStream, store: Arc<LmdbStore>) -> io::Res
         })
     };
     let write = async move {
-        let (mut pace, mut bytes) = (Pace::after(UNPACED_BYTES), 0);
+        let mut pace = Pace::after(UNPACED_BYTES);
+        let mut bytes = 0;
         while let Some(message) = messages.recv().await {
             if let FileResponse::ClonePart(part) = &message {
                 bytes += part.bytes.len() as u64;
@@ -100,11 +101,13 @@ impl Download {
         queue: mpsc::Sender<ClonePart>,
         mut progress: impl FnMut(u64),
     ) -> io::Result<()> {
-        let (mut rows, mut bytes) = (0, 0);
+        let mut rows = 0;
+        let mut bytes = 0;
         while rows < self.head.rows {
             let response = transfer::receive(&mut self.input).await?;
             let FileResponse::ClonePart(part) = response else { return Err(unexpected(response)) };
-            (rows, bytes) = (rows.saturating_add(part.rows), bytes + part.bytes.len() as u64);
+            rows = rows.saturating_add(part.rows);
+            bytes += part.bytes.len() as u64;
             // The donor's size includes the free parts of its pages, so this ends below 100.
             progress(bytes * 100 / self.head.bytes.max(1));
             if queue.send(part).await.is_err() {

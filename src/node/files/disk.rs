@@ -249,7 +249,8 @@ impl Disk {
     /// Moves a temporary file with this hash into place, durably. It replaces an older copy, whose grace period so begins
     /// again. Returns the open file.
     pub(super) fn install(&self, temporary: &Path, hash: FileHash) -> io::Result<File> {
-        let (file, path) = (File::open(temporary)?, self.path(hash));
+        let file = File::open(temporary)?;
+        let path = self.path(hash);
         file.set_modified(system_now())?;
         file.sync_all()?;
         create_folder(&self.root)?;

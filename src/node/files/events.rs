@@ -97,7 +97,8 @@ impl EventFolder {
 
     /// The events that are not among `known`. Deletes a file that does not match its name, so that a peer replaces it.
     pub fn beyond(&self, known: &BTreeSet<String>) -> EventExchange {
-        let (mut names, mut events) = (self.names(), Vec::new());
+        let mut names = self.names();
+        let mut events = Vec::new();
         for name in &names - known {
             let Ok(bytes) = fs::read(self.path.join(&name)) else { continue };
             if parse_event(&bytes).is_some_and(|(expected, _)| expected == name) {

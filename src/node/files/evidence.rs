@@ -95,7 +95,8 @@ impl FileServer {
     /// Leaves only those files in `survey.unknown` for which no host has evidence. Returns false if a host is missing to
     /// decide whether they are a sign.
     pub(super) async fn compare_files(&self, sign: Sign, survey: &mut Survey) -> io::Result<bool> {
-        let (inner, renewed) = (&self.files.0, std::mem::take(&mut survey.renewed));
+        let inner = &self.files.0;
+        let renewed = std::mem::take(&mut survey.renewed);
         let has_unknown = !survey.unknown.is_empty();
         let accepted = self.blocking(move |server| {
             server.files.0.storage.ledger.add(&renewed);
@@ -150,7 +151,8 @@ impl FileServer {
 
     /// Marks the bucket whenever the use of files changes, and hourly. Never returns.
     pub(super) async fn keep_marking(&self, bucket: &Bucket, mut usage: watch::Receiver<u64>) {
-        let (mut marked, mut retry) = (VersionVector::new(), MARK_RETRY);
+        let mut marked = VersionVector::new();
+        let mut retry = MARK_RETRY;
         loop {
             while !self.owns_files().await {
                 sleep(MARK_RETRY).await;

@@ -68,7 +68,8 @@ impl Files {
 
     async fn store_events(&self, me: ProcessId, mut events: mpsc::Receiver<Event>, due: &Notify) {
         while let Some(first) = events.recv().await {
-            let (folder, until) = (self.events(), tokio::time::Instant::now() + LINGER);
+            let folder = self.events();
+            let until = tokio::time::Instant::now() + LINGER;
             let mut batch = vec![folder.stamp(&first, Some(me))];
             while batch.len() < BATCH_MAX
                 && let Ok(Some(next)) = tokio::time::timeout_at(until, events.recv()).await
@@ -84,13 +85,15 @@ impl Files {
 
     async fn spread_events(&self, due: &Notify) {
         // The history at the last round, and the hosts that have it.
-        let (mut spread, mut informed) = (BTreeSet::new(), BTreeSet::new());
+        let mut spread = BTreeSet::new();
+        let mut informed = BTreeSet::new();
         loop {
             due.notified().await;
             let folder = self.events();
             let Ok(names) = blocking(move || Ok(folder.names())).await else { continue };
             if names != spread {
-                (spread, informed) = (names, BTreeSet::new());
+                spread = names;
+                informed = BTreeSet::new();
             }
             let merged = self.0.peers.with_each(&informed, |peer| merge(peer, self.events(), spread.clone())).await;
             informed.extend(merged.into_keys());

@@ -58,7 +58,8 @@ impl Files {
     /// The files as a process sees them; `None` if the topology lacks the process. `base` is the folder of the topology
     /// file. Opens nothing yet.
     pub fn new(topology: &Topology, base: &Path, process: ProcessId, settings: &Settings) -> Option<Self> {
-        let (own, certs) = (topology.process(process)?, base.join(&topology.certs));
+        let own = topology.process(process)?;
+        let certs = base.join(&topology.certs);
         let key = Keyring::private_key(&certs, process);
         let (mut here, others): (Vec<_>, Vec<_>) = topology.hosts.iter().cloned().partition(|host| host.id == own.host);
         for host in &mut here {
@@ -107,7 +108,8 @@ impl Files {
     ///
     /// The file is deleted after the grace period, unless an upload record refers to it by then.
     pub async fn store(&self, path: &Path, content_type: &str) -> Result<(FileRef, u32), FileError> {
-        let (inner, owned) = (Arc::clone(&self.0), path.to_owned());
+        let inner = Arc::clone(&self.0);
+        let owned = path.to_owned();
         let content = blocking(move || disk::content_of(&File::open(owned)?)).await?;
         let _permit = self.0.pushes.acquire().await;
         let file = inner.storage.keep(path, content).await.inspect_err(log_bucket_failure)?;
@@ -144,7 +146,8 @@ impl Files {
     pub(super) async fn pull(&self, content: Content) -> Result<File, FileError> {
         let inner = Arc::clone(&self.0);
         on_transfer_thread(async move {
-            let (storage, _turn) = (&inner.storage, inner.fetches.turn(content.hash).await);
+            let storage = &inner.storage;
+            let _turn = inner.fetches.turn(content.hash).await;
             if storage.open_here(content).await?.is_none()
                 && inner.connectors.delegate(&FileRequest::Pull(content)).await == Some(FileResponse::Unavailable)
             {
@@ -161,7 +164,8 @@ impl Files {
 
     /// Copies a file that another process of this host has stored to other hosts.
     pub(super) async fn push(&self, content: Content) -> io::Result<Copies> {
-        let (inner, file) = (Arc::clone(&self.0), self.0.storage.open(content).await?);
+        let inner = Arc::clone(&self.0);
+        let file = self.0.storage.open(content).await?;
         on_transfer_thread(async move { inner.peers.push(file, content, inner.copies.saturating_sub(1)).await }).await
     }
 }

@@ -87,7 +87,8 @@ impl FileServer {
         held: &VersionVector,
         progress: &mut Progress,
     ) -> io::Result<()> {
-        let (mut from, failed) = (progress.verified.get(origin), || io::Error::other("a store cannot be compared"));
+        let mut from = progress.verified.get(origin);
+        let failed = || io::Error::other("a store cannot be compared");
         while from < end {
             let upto = Seq(from.0 + PAGE_ENTRIES).min(end);
             let common = VersionVector::from(vec![(origin, upto)]);

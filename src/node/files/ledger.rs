@@ -34,7 +34,8 @@ fn encode(records: &KnownFiles) -> Vec<u8> {
 
 /// Reads the records that are wanted.
 fn decode(mut file: &File, is_wanted: impl Fn(u64, Wall) -> bool) -> io::Result<KnownFiles> {
-    let (mut bytes, mut known) = (Vec::new(), KnownFiles::default());
+    let mut bytes = Vec::new();
+    let mut known = KnownFiles::default();
     file.read_to_end(&mut bytes)?;
     for record in bytes.as_chunks().0.as_chunks().0 {
         let [key, time] = record.map(u64::from_be_bytes);
@@ -107,7 +108,8 @@ mod tests {
     #[test]
     fn records_survive_a_torn_append_and_go_after_ninety_days() {
         let folder = tempfile::tempdir().unwrap();
-        let (ledger, day) = (Ledger(folder.path().join("ledger")), |days: u64| Wall(days * 86_400_000_000));
+        let ledger = Ledger(folder.path().join("ledger"));
+        let day = |days: u64| Wall(days * 86_400_000_000);
         let record = |byte, days| KnownFiles::of(FileHash([byte; 32]), day(days));
         std::fs::write(&ledger.0, [&[1; 8][..], &[0; 8], b"torn"].concat()).unwrap();
         [50, 20].into_iter().for_each(|days| ledger.add(&record(2, days)));

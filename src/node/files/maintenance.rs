@@ -89,7 +89,8 @@ impl FileServer {
                     let server = self.clone();
                     let work = async move {
                         let (usage, changes) = watch::channel(0);
-                        let (disk, bucket) = (server.maintain_disk(&usage), server.maintain_bucket(changes));
+                        let disk = server.maintain_disk(&usage);
+                        let bucket = server.maintain_bucket(changes);
                         tokio::join!(disk, server.scrub(), server.evict(), bucket);
                     };
                     if let Err(error) = on_transfer_thread(work).await {
@@ -194,10 +195,12 @@ impl FileServer {
 
     /// Compares the disk with the tables. Also removes unused files from the cache, and counts its files. Blocks.
     fn survey_disk(&self, mut survey: Survey) -> io::Result<(Survey, u64)> {
-        let (Storage { disk, cache, .. }, mut cached) = (self.storage(), 0);
+        let Storage { disk, cache, .. } = self.storage();
+        let mut cached = 0;
         disk.remove_leftovers()?;
         for shard in 0..=u8::MAX {
-            let (now, needed) = (disk::now(), self.needed(shard)?);
+            let now = disk::now();
+            let needed = self.needed(shard)?;
             survey.add(&needed, &disk.list(shard)?, limits::FILE_GRACE, now);
             for hash in cache.list(shard)?.into_keys() {
                 cached += u64::from(needed.contains_key(&hash) || !cache.remove(hash)?);
@@ -249,9 +252,12 @@ impl FileServer {
 
     /// Returns the pause before the next pass.
     async fn bucket_pass(&self, bucket: &Bucket, refusals: &mut u32) -> Result<Duration, FileError> {
-        let (mut survey, mut listing) = (self.new_survey(Storage::bucket_survey).await?, bucket.list()?);
+        let mut survey = self.new_survey(Storage::bucket_survey).await?;
+        let mut listing = bucket.list()?;
         for shard in 0..=u8::MAX {
-            let (server, now, objects) = (self.clone(), disk::now(), listing.shard(shard).await?);
+            let server = self.clone();
+            let now = disk::now();
+            let objects = listing.shard(shard).await?;
             survey.add_objects(&blocking(move || server.needed(shard)).await?, objects, limits::FILE_GRACE, now);
         }
         report::bucket_usage(&survey);
@@ -278,7 +284,8 @@ impl FileServer {
         for object in &survey.superseded {
             bucket.delete(*object).await?;
         }
-        let (released, mut deleted) = (survey.released(), 0);
+        let released = survey.released();
+        let mut deleted = 0;
         for unused in released.chunks(limits::FILES_PROPOSED_MAX) {
             let Some(agreed) = self.agreed(unused).await else { break };
             deleted += agreed.len();
@@ -293,7 +300,8 @@ impl FileServer {
 
     /// Copies the missing files to their holder, which is this host or the bucket. Reports and counts those that remain.
     async fn repair(&self, holder: &str, survey: &Survey) -> usize {
-        let (inner, overdue_at) = (&self.files.0, disk::now().0.saturating_sub(micros(OVERDUE)));
+        let inner = &self.files.0;
+        let overdue_at = disk::now().0.saturating_sub(micros(OVERDUE));
         if survey.missing.iter().any(|(_, file)| file.since.0 < overdue_at) {
             report::missing(holder, survey.missing.len(), None);
         }
@@ -317,11 +325,13 @@ impl FileServer {
         let inner = &self.files.0;
         // All connections come first. A host that loses its disk during the round then fails it, instead of consenting
         // for entries that it has forgotten and another host receives only after its own consent.
-        let (mut tried, mut peers) = (BTreeSet::from([inner.host]), Vec::new());
+        let mut tried = BTreeSet::from([inner.host]);
+        let mut peers = Vec::new();
         while tried != inner.hosts {
             peers.push(inner.peers.next(&mut tried).await.ok_or_else(|| io::Error::other("a host is unreachable"))?);
         }
-        let (store, hosts) = (Arc::clone(&self.store), inner.hosts.clone());
+        let store = Arc::clone(&self.store);
+        let hosts = inner.hosts.clone();
         let proposal =
             blocking(move || read(&*store, |rows| plan::propose(rows, &hosts, &unused, disk::now()))).await?;
         let confirmed = self.round(&peers, self.round(&peers, proposal).await?).await?;
@@ -345,7 +355,8 @@ impl FileServer {
     }
 
     async fn scrub(&self) {
-        let (period, mut last) = (self.files.0.config.scrub, disk::now());
+        let period = self.files.0.config.scrub;
+        let mut last = disk::now();
         loop {
             sleep(self.tick()).await;
             let now = disk::now();
@@ -378,7 +389,8 @@ fn trim_cache(storage: &Storage) -> io::Result<u64> {
     for shard in 0..=u8::MAX {
         cached.extend(storage.cache.list(shard)?);
     }
-    let (files, mut bytes) = (cached.len() as u64, cached.iter().map(|(_, file)| file.bytes).sum::<u64>());
+    let files = cached.len() as u64;
+    let mut bytes = cached.iter().map(|(_, file)| file.bytes).sum::<u64>();
     // On a small disk, a full cache must leave space for the next upload or download.
     let space = (bytes + storage.disk.free_bytes()?).saturating_sub(2 * limits::FILES_DISK_RESERVE);
     let limit = storage.bucket.as_ref().map_or(0, |bucket| bucket.config.cache_bytes.min(space));
@@ -405,8 +417,10 @@ async fn repair_here(storage: &Storage, content: Content) -> Result<(), FileErro
 
 /// Takes files from this machine, and then from one host after another. Returns those that are still missing, and why.
 async fn repair(inner: &Inner, mut missing: Vec<Content>) -> (Vec<Content>, FileError) {
-    let (storage, mut tried, mut peer, mut cause) =
-        (&inner.storage, BTreeSet::new(), None::<Peer>, FileError::Unavailable);
+    let storage = &inner.storage;
+    let mut tried = BTreeSet::new();
+    let mut peer = None::<Peer>;
+    let mut cause = FileError::Unavailable;
     loop {
         for content in std::mem::take(&mut missing) {
             let result = match (repair_here(storage, content).await, &peer) {

@@ -134,7 +134,9 @@ impl Peers {
         if self.demo.as_ref().is_some_and(|(folder, own)| folder.cut(*own, host.id).exists()) {
             return Err(io::ErrorKind::HostUnreachable.into());
         }
-        let (certs, key, known) = (self.certs.clone(), self.key.clone(), self.identity.get().cloned());
+        let certs = self.certs.clone();
+        let key = self.key.clone();
+        let known = self.identity.get().cloned();
         // The public keys are read each time, because an operator may replace one.
         let (keyring, identity) = blocking(move || {
             let identity = known.map_or_else(|| Identity::load(&key), Ok).map_err(io::Error::other)?;
@@ -197,7 +199,8 @@ impl Peers {
         skipped: &BTreeSet<HostId>,
         work: impl Fn(Peer) -> F,
     ) -> BTreeMap<HostId, T> {
-        let (work, mut attempts) = (&work, Vec::new());
+        let work = &work;
+        let mut attempts = Vec::new();
         for host in &self.hosts {
             if !skipped.contains(&host.id) {
                 attempts.push(async move { Some((host.id, work(self.try_dial(host).await?).await.ok()?)) });
@@ -217,7 +220,9 @@ impl Peers {
 
     /// Copies a file to `wanted` hosts, or to all that take it if those are fewer.
     pub async fn push(&self, file: File, content: Content, wanted: u32) -> Copies {
-        let (file, mut tried, mut copies) = (Arc::new(file), BTreeSet::new(), Copies::default());
+        let file = Arc::new(file);
+        let mut tried = BTreeSet::new();
+        let mut copies = Copies::default();
         while copies.synced < wanted
             && let Some(peer) = self.next(&mut tried).await
         {

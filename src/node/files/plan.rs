@@ -184,7 +184,8 @@ impl Survey {
         now: Wall,
     ) {
         objects.sort_unstable();
-        let (mut listed, known) = (BTreeMap::new(), self.unused.len());
+        let mut listed = BTreeMap::new();
+        let known = self.unused.len();
         for copies in objects.chunk_by(|one, other| one.hash == other.hash) {
             let [older @ .., newest] = copies else { continue };
             listed.insert(newest.hash, Listed { bytes: newest.bytes, stored: newest.stored, is_damaged: false });
@@ -256,6 +257,7 @@ pub(crate) fn agreed(
 /// so a host that restarts often still scrubs every shard.
 pub(crate) fn shards_to_scrub(period: Duration, from: Wall, to: Wall) -> impl Iterator<Item = u8> {
     let turn = (micros(period) / SHARDS).max(1);
-    let (first, last) = (from.0 / turn + 1, to.0 / turn);
+    let first = from.0 / turn + 1;
+    let last = to.0 / turn;
     (first.max(last.saturating_sub(SHARDS - 1))..=last).map(|turn| turn.to_le_bytes()[0])
 }

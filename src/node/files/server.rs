@@ -56,7 +56,8 @@ impl FileServer {
         let mut requests = JoinSet::new();
         while let Ok((mut out, mut input)) = link.accept_bi().await {
             while requests.try_join_next().is_some() {}
-            let (server, forward) = (self.clone(), forward.clone());
+            let server = self.clone();
+            let forward = forward.clone();
             requests.spawn(async move {
                 if let Err(error) = server.respond(&mut out, &mut input, forward).await {
                     tracing::debug!(%error, "a file request failed");
@@ -109,7 +110,8 @@ impl FileServer {
 
     /// The state of this host's store. Blocks.
     fn replica(&self) -> io::Result<Replica> {
-        let (state, folder) = (read(&*self.store, commit::store_state)?, DataFolder(self.files.0.folder.clone()));
+        let state = read(&*self.store, commit::store_state)?;
+        let folder = DataFolder(self.files.0.folder.clone());
         let is_whole = state.snapshot.is_none() && folder.finding().is_none() && !folder.is_refilling();
         let is_unfilled = Some(folder.is_refilling() || self.suspicion().open(Sign::NoData).is_some());
         Ok(Replica { held: state.vector, is_intact: is_whole && self.store.check().is_ok(), is_unfilled })
@@ -141,7 +143,8 @@ impl FileServer {
 
     /// The proposed files that may be deleted. There are none during a backup, which may have yet to fetch one.
     pub(super) async fn consent(&self, proposal: Proposal) -> io::Result<Consent> {
-        let (owns_files, now) = (self.owns_files().await, self.status.expiry_time().await.measured);
+        let owns_files = self.owns_files().await;
+        let now = self.status.expiry_time().await.measured;
         self.blocking(move |Self { files, store, .. }| {
             let agreed = read(&**store, |rows| plan::consent(rows, &files.0.hosts, &proposal, now))?;
             // A backup that starts later reads rows that have released the files.

@@ -42,7 +42,8 @@ impl Storage {
     /// `base` is the folder of the topology file. Opens nothing yet.
     pub fn new(topology: &Topology, base: &Path, host: HostId, bucket: Option<&BucketConfig>) -> Self {
         let folder = base.join(&topology.data).join(host.to_string());
-        let (disk, ledger) = (Disk::new(&folder), Ledger::new(&folder));
+        let disk = Disk::new(&folder);
+        let ledger = Ledger::new(&folder);
         let bucket = bucket.map(|config| Arc::new(Bucket::new(config, base, &topology.cluster)));
         Self { cache: disk.cache(), disk, bucket, ledger, downloads: Arc::default() }
     }
@@ -111,7 +112,8 @@ impl Storage {
 
     /// Moves a temporary file into the cache or, without a bucket, onto the disk.
     async fn install(&self, path: &Path, content: Content) -> io::Result<File> {
-        let (folder, path) = (if self.bucket.is_some() { &self.cache } else { &self.disk }.clone(), path.to_owned());
+        let folder = if self.bucket.is_some() { &self.cache } else { &self.disk }.clone();
+        let path = path.to_owned();
         blocking(move || folder.install(&path, content.hash)).await
     }
 
@@ -209,7 +211,8 @@ impl Storage {
         listed: Listed,
         known: &BTreeSet<FileHash>,
     ) -> Result<(), FileError> {
-        let (storage, content) = (self.clone(), Content { hash, bytes: listed.bytes });
+        let storage = self.clone();
+        let content = Content { hash, bytes: listed.bytes };
         let is_known = known.contains(&hash);
         let bucket = self.bucket.clone().ok_or(FileError::Unavailable)?;
         on_transfer_thread(async move {

@@ -115,7 +115,9 @@ impl Chunks {
 
     /// The next chunk. Fails with `InvalidData` in place of the last one if the file does not match the hash.
     pub(super) async fn next(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let (file, content, mut hasher) = (Arc::clone(&self.file), self.content, self.hasher.clone());
+        let file = Arc::clone(&self.file);
+        let content = self.content;
+        let mut hasher = self.hasher.clone();
         let size = (content.bytes - hasher.count()).min(self.chunk_bytes);
         if size == 0 {
             return Ok(None);

@@ -360,7 +360,8 @@ fn restore_host(
     path: &Path,
     cancel: &CancellationToken,
 ) -> Result<BackupContents, BackupError> {
-    let (found, wanted) = (open(path, path)?.head().identity(), place.identity());
+    let found = open(path, path)?.head().identity();
+    let wanted = place.identity();
     if found != wanted {
         let message = format!("{} is a backup of {found}, not of {wanted}", path.display());
         let hint = "run this command on the machine of the backup's host, with that host's name and its cluster's topology file; if the host was removed, add it to the file again";

@@ -63,12 +63,17 @@ impl RowsSource {
         out: &mut dyn Write,
         cancel: &CancellationToken,
     ) -> io::Result<Result<RowsBackup, BackupError>> {
-        let (Self { place, store, .. }, (input, pipe)) = (&self, io::pipe()?);
-        let (folder, mut needed, mut failure, mut written) = (place.folder(), Vec::new(), None, Ok(()));
+        let Self { place, store, .. } = &self;
+        let (input, pipe) = io::pipe()?;
+        let folder = place.folder();
+        let mut needed = Vec::new();
+        let mut failure = None;
+        let mut written = Ok(());
         let verified = std::thread::scope(|scope| {
             scope.spawn(|| {
                 let pipe = BufWriter::with_capacity(BUFFER_BYTES, pipe);
-                let (media, is_cancelled) = (Media::List(&mut needed), || cancel.is_cancelled());
+                let media = Media::List(&mut needed);
+                let is_cancelled = || cancel.is_cancelled();
                 written = write_backup_with_files(store, &place.identity(), made, pipe, media, &is_cancelled).map(drop);
             });
             let reader =

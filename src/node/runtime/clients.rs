@@ -84,7 +84,8 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     }
     let client = shared.next_client();
     let key = link.peer_key();
-    let (rank, addr) = (shared.rank_of(key.as_ref()), link.network());
+    let rank = shared.rank_of(key.as_ref());
+    let addr = link.network();
     match rank {
         Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
         Rank::Operator => link.widen(),
@@ -158,11 +159,14 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
         }
         Rank::Person => limits::CLIENT_FEEDS_MAX,
     };
-    let (permits, multiplexer) = (Arc::new(Semaphore::new(feeds_max)), Arc::new(Multiplexer::default()));
+    let permits = Arc::new(Semaphore::new(feeds_max));
+    let multiplexer = Arc::new(Multiplexer::default());
     loop {
         let Ok((send, recv)) = link.accept_bi().await else { return CloseCode::Goodbye };
         let permit = Arc::clone(&permits).try_acquire_owned().ok();
-        let (shared, cancel, multiplexer) = (Arc::clone(shared), shared.cancel.clone(), Arc::clone(&multiplexer));
+        let cancel = shared.cancel.clone();
+        let shared = Arc::clone(shared);
+        let multiplexer = Arc::clone(&multiplexer);
         drop(shared.tasks.clone().spawn(async move {
             tokio::select! {
                 () = cancel.cancelled() => {}

@@ -75,9 +75,11 @@ mod tests {
     fn settle(size: &mut CommitSize, sync_ms: u64, part_ms: u64) -> (u64, Duration) {
         let part = Write::Repair(vec![0; BYTES_MIN + 100]);
         let mut commit = |_| {
-            let (mut received, mut parts) = (Received::default().with(&part), 1);
+            let mut received = Received::default().with(&part);
+            let mut parts = 1;
             while size.allows(received, received.with(&part)) {
-                (received, parts) = (received.with(&part), parts + 1);
+                received = received.with(&part);
+                parts += 1;
             }
             let took = Duration::from_millis(sync_ms + parts * part_ms);
             size.on_committed(received, took);
@@ -103,7 +105,8 @@ mod tests {
 
     #[test]
     fn other_writes_join_a_commit_that_is_over_the_limit() {
-        let (size, large) = (CommitSize::new(), Received::default().with(&Write::Repair(vec![0; 1 << 20])));
+        let size = CommitSize::new();
+        let large = Received::default().with(&Write::Repair(vec![0; 1 << 20]));
         assert!(size.allows(large, large.with(&Write::Sweep)));
         assert!(!size.allows(large, large.with(&Write::Repair(vec![0]))));
     }

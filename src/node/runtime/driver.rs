@@ -156,7 +156,8 @@ impl Driver {
             if let Some(outcome) = self.outcome.take() {
                 return outcome;
             }
-            let (asleep_since, due) = (self.now().mono, self.node.poll_timeout());
+            let asleep_since = self.now().mono;
+            let due = self.node.poll_timeout();
             if let Some(at) = due {
                 let at = self.clock.tokio(at + self.suspended);
                 if sleep.deadline() != at {
@@ -463,7 +464,8 @@ impl Driver {
         if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &self.cache, &request) {
             return self.next.push_back(done(epoch, result));
         }
-        let (cache, readers) = (self.cache.clone(), &mut self.channels.readers);
+        let cache = self.cache.clone();
+        let readers = &mut self.channels.readers;
         let readers = if is_probe { &mut readers.keys } else { readers.of(length) };
         if !readers.try_push(move |rows, ()| done(commit::epoch(rows), request.evaluate_shared(rows, &cache))) {
             // It goes through the node, which counts the pending queries.

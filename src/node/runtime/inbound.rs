@@ -238,7 +238,9 @@ mod tests {
 
     #[test]
     fn a_clone_replaces_its_original_only_after_that_has_gone() {
-        let (readers, id, ended) = (Readers::default(), "W1".parse().unwrap(), CancellationToken::new());
+        let readers = Readers::default();
+        let id = "W1".parse().unwrap();
+        let ended = CancellationToken::new();
         let clone = readers.replace(id, None).unwrap();
         let original = readers.replace(id, Some(CancellationToken::new())).unwrap();
         let restarted = readers.replace(id, Some(ended.clone())).unwrap();

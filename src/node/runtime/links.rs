@@ -168,7 +168,8 @@ impl Links {
     fn want(&mut self, id: ProcessId) -> Option<&Peer> {
         if !self.peers.contains_key(&id) {
             let addr = self.shared.topology.process(id)?.addr;
-            let (wanted, retry) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+            let wanted = Arc::new(Notify::new());
+            let retry = Arc::new(Notify::new());
             let connector = Connector {
                 shared: Arc::clone(&self.shared),
                 id,
@@ -320,7 +321,9 @@ impl Connector {
     /// Writes until either side ends the link. Fails if the driver has ended.
     async fn write(&self, opened: Opened) -> Result<(), ()> {
         let Opened { hello, lanes, control, bulk } = opened;
-        let (peer, serial, link) = (self.id, lanes.serial, lanes.link.clone());
+        let peer = self.id;
+        let serial = lanes.serial;
+        let link = lanes.link.clone();
         self.shared.events.send(Event::LinkUp { peer, hello, lanes }).await.map_err(|_| ())?;
         tokio::select! {
             () = self.shared.close_with_key(&link) => {}
@@ -354,14 +357,16 @@ fn encode_heartbeat(heartbeat: Heartbeat) -> (Vec<u8>, bool) {
     // A vector that does not fit anyway must not displace the list of processes, which shows the dead ones.
     let omissions: [&[_]; 5] =
         [&[processes], &[vector], &[processes, vector], &[vector, own], &[processes, vector, own]];
-    let (mut bytes, mut shortened) = (convert::encode(&heartbeat), false);
+    let mut bytes = convert::encode(&heartbeat);
+    let mut shortened = false;
     for parts in omissions {
         if bytes.len() <= limits::HEARTBEAT_BYTES_MAX {
             break;
         }
         let mut shorter = heartbeat.clone();
         parts.iter().for_each(|omit| omit(&mut shorter));
-        (bytes, shortened) = (convert::encode(&shorter), true);
+        bytes = convert::encode(&shorter);
+        shortened = true;
     }
     (bytes, shortened)
 }

@@ -26,7 +26,9 @@ const RESTORE_DRAFT: &str = ".restore-";
 ///
 /// With a hand-written topology, an empty folder is how a cluster begins, so only a killed restore counts there.
 pub(super) fn check_for_data(place: &HostPlace, settings: &Settings, store: &LmdbStore) -> io::Result<()> {
-    let (host, folder, suspicion) = (place.host, place.folder(), place.suspicion());
+    let host = place.host;
+    let folder = place.folder();
+    let suspicion = place.suspicion();
     // Before the store is read, because a sibling may be moving the invite into it.
     let is_new = place.base.join(&place.topology.certs).join(FIRST_INVITE).exists();
     let is_known = DataFolder(folder.clone()).is_refilling() || suspicion.was_found(Sign::NoData);

@@ -81,7 +81,8 @@ pub(super) async fn run(metrics: Option<TcpListener>, me: ProcessId, events: mps
 /// Passes the changes of [`LocalStatus`] to the node, and answers its queries, until the process ends.
 async fn report(me: ProcessId, events: mpsc::Sender<Event>) {
     let (mut parts, mut queries) = LocalStatus::get().attach();
-    let (watched, mut sent) = (Watched { me, events }, None);
+    let watched = Watched { me, events };
+    let mut sent = None;
     loop {
         let (report, expiry) = {
             let parts = parts.borrow_and_update();
@@ -290,12 +291,15 @@ mod tests {
     #[test]
     fn the_documentation_names_every_metric_and_no_other() {
         let mut status = Node::new(config(two_hosts(), "W1"), at(0)).cluster_status(at(0));
-        let (host, other) = (status.hosts[0].name, status.hosts[1].name);
+        let host = status.hosts[0].name;
+        let other = status.hosts[1].name;
         let heard = vec![HeardHost { host: other, clock_us: 0, lost_percent: 30 }];
-        let (health, differing) = (HostHealth { heard, ..HostHealth::default() }, Vec::new());
+        let health = HostHealth { heard, ..HostHealth::default() };
+        let differing = Vec::new();
         let report = HostReport { host, at: Hlc(1), wire: 1, trimmed_before: Hlc::ZERO, differing, health };
         status.hosts[0].report = Some(report);
-        let (process, certificate_expires) = (id("W1"), Some(9));
+        let process = id("W1");
+        let certificate_expires = Some(9);
         let gateway = build!(GatewayStatus {
             is_listening: true,
             certificate_expires,

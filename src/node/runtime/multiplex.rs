@@ -91,7 +91,9 @@ async fn write_frames<E>(
     written: fn(Vec<FeedId>) -> E,
 ) -> Option<()> {
     loop {
-        let (mut packer, mut feeds, mut next) = (Packer::default(), Vec::new(), Some(queue.recv().await?));
+        let mut packer = Packer::default();
+        let mut feeds = Vec::new();
+        let mut next = Some(queue.recv().await?);
         // The driver runs on this thread, so it has queued all frames of its step by now.
         while let Some(Queued { feed, stream, events, cursor, token }) = next {
             packer.push(stream, events, cursor, token);

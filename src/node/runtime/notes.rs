@@ -30,7 +30,8 @@ pub(super) async fn keep(place: Arc<HostPlace>) {
     let status = LocalStatus::get();
     let mut has_failed = false;
     loop {
-        let (place, health) = (place.clone(), status.cluster().await);
+        let place = place.clone();
+        let health = status.cluster().await;
         let round = spawn_blocking(move || {
             place.suspicion().report(status);
             health.map_or(Ok(()), |health| save_time(&place, health.steady.measured))

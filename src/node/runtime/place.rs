@@ -126,7 +126,8 @@ mod tests {
             let topology = Topology::parse(text, "t.toml").unwrap();
             HostPlace { topology, base: base.path().to_owned(), host: host.parse().unwrap() }
         };
-        let (old, renamed) = (place(TWO_HOSTS, "a"), TWO_HOSTS.replace("\"a\"", "\"z\""));
+        let old = place(TWO_HOSTS, "a");
+        let renamed = TWO_HOSTS.replace("\"a\"", "\"z\"");
         old.open().unwrap();
         let check = |text: &str| check_no_host_is_renamed(&Topology::parse(text, "t.toml").unwrap(), base.path());
         assert!(check(&renamed).unwrap_err().contains(&old.folder().display().to_string()));

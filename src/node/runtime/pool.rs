@@ -82,7 +82,8 @@ impl<S> Drop for Pool<S> {
 }
 
 fn work<S: Default>(queue: &Mutex<Queue<S>>) {
-    let (mut state, me) = (S::default(), thread::current());
+    let mut state = S::default();
+    let me = thread::current();
     loop {
         let mut queue = lock(queue);
         // `park` may return for no reason.
@@ -110,10 +111,12 @@ mod tests {
 
     #[test]
     fn jobs_run_in_parallel_and_each_thread_keeps_its_state() {
-        let (mut pool, barrier) = (Pool::<usize>::new("test"), Arc::new(Barrier::new(3)));
+        let mut pool = Pool::<usize>::new("test");
+        let barrier = Arc::new(Barrier::new(3));
         let (done, results) = sync_channel(6);
         for _ in 0..6 {
-            let (barrier, done) = (Arc::clone(&barrier), done.clone());
+            let barrier = Arc::clone(&barrier);
+            let done = done.clone();
             assert!(pool.try_push(
                 3,
                 Box::new(move |jobs| {
@@ -128,7 +131,8 @@ mod tests {
 
     #[test]
     fn a_higher_limit_lets_jobs_pass_a_blocked_thread() {
-        let (mut pool, (proceed, blocked)) = (Pool::<()>::new("test"), sync_channel(0));
+        let mut pool = Pool::<()>::new("test");
+        let (proceed, blocked) = sync_channel(0);
         assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
         proceed.send(()).unwrap();
         let (done, results) = sync_channel(2);
@@ -142,7 +146,8 @@ mod tests {
 
     #[test]
     fn a_full_queue_rejects_a_job() {
-        let (mut pool, (proceed, blocked)) = (Pool::<()>::new("test"), sync_channel(0));
+        let mut pool = Pool::<()>::new("test");
+        let (proceed, blocked) = sync_channel(0);
         assert!(pool.try_push(1, Box::new(move |()| blocked.iter().for_each(|()| ()))));
         proceed.send(()).unwrap();
         let accepted = (0..=limits::READS_WAITING_MAX).filter(|_| pool.try_push(1, Box::new(|()| ())));

@@ -185,7 +185,8 @@ impl LocalProcess {
         let NodeOptions { topology, base, id } = options;
         let spec = topology.process(*id).ok_or(RunError::UnknownProcess(*id))?.clone();
         let host = topology.host(spec.host).ok_or(RunError::UnknownProcess(*id))?.clone();
-        let (certs, data) = (base.join(&topology.certs), base.join(&topology.data));
+        let certs = base.join(&topology.certs);
+        let data = base.join(&topology.data);
         let pid_path = pids::pid_path(&data, spec.host, *id);
         Ok(Self { spec, host, certs, data, pid_path })
     }
@@ -207,7 +208,8 @@ impl LocalProcess {
         program: PathBuf,
         store: Weak<LmdbStore>,
     ) -> Restart {
-        let (turn, layers) = (pids::turn_path(&self.data, self.spec.host), Layers::read(&file).ok());
+        let turn = pids::turn_path(&self.data, self.spec.host);
+        let layers = Layers::read(&file).ok();
         Restart { me: options.id, file, topology: options.topology.clone(), settings, layers, store, turn, program }
     }
 
@@ -247,11 +249,13 @@ async fn run(
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
     // Install this handler first. After a restart the pid is already known, and SIGUSR1 would kill the process.
-    let (asked, clock) = (restart::asked().map_err(start_error)?, Clock::start());
+    let asked = restart::asked().map_err(start_error)?;
+    let clock = Clock::start();
     process.check_not_running()?;
     check_no_host_is_renamed(&options.topology, &options.base).map_err(RunError::Start)?;
     // Bind before creating a key, so that a process started on the wrong machine leaves no key there.
-    let (mut socket, mut demo_tasks) = (bind(settings.listen(&process.spec)).map_err(start_error)?, JoinSet::new());
+    let mut socket = bind(settings.listen(&process.spec)).map_err(start_error)?;
+    let mut demo_tasks = JoinSet::new();
     if let Some(demo) = DemoFolder::find(&options.topology, &options.base) {
         socket = severable(socket, demo.watch_cuts(options.topology.clone(), process.host.id, &mut demo_tasks));
     }
@@ -259,10 +263,12 @@ async fn run(
     let repair = options.repair(&settings, &program)?;
     let (history, _recorder) = start_history(&repair, options.id);
     let lmdb = Arc::new(open_store(&repair, &settings).await?);
-    let (store, store_in_use) = (Arc::clone(&lmdb) as Arc<dyn Store>, Arc::downgrade(&lmdb));
+    let store = Arc::clone(&lmdb) as Arc<dyn Store>;
+    let store_in_use = Arc::downgrade(&lmdb);
     let endpoint = NodeEndpoint::over(socket, identity.clone()).map_err(start_error)?;
     let metrics = process.spec.metrics.map(listen).transpose()?;
-    let (signals, mut ends) = (Signals::new().map_err(start_error)?, Signals::new().map_err(start_error)?);
+    let signals = Signals::new().map_err(start_error)?;
+    let mut ends = Signals::new().map_err(start_error)?;
     // After the port is bound: if the same process is started twice at once, one fails before it writes the file.
     let me = pids::write_own(&process.pid_path).map_err(|error| folder_error(&process.pid_path, &error))?;
 

@@ -108,7 +108,8 @@ impl<S: Default + Send + 'static> ReadQueue<S> {
     pub(super) fn try_push(&mut self, read: impl Fn(&dyn Rows, &mut S) -> Input + Send + 'static) -> bool {
         match self {
             Self::Threads(pool, threads, reader) => {
-                let (threads, reader) = (threads(&*reader.store), Arc::clone(reader));
+                let threads = threads(&*reader.store);
+                let reader = Arc::clone(reader);
                 // Sending fails only after the driver has ended.
                 pool.try_push(
                     threads,
@@ -209,7 +210,8 @@ mod tests {
 
     #[test]
     fn a_query_that_hits_a_damaged_row_is_redirected_to_another_host() {
-        let (store, clock) = (Damaged(MemoryStore::new()), Clock::start());
+        let store = Damaged(MemoryStore::new());
+        let clock = Clock::start();
         let done = |result| Input::QueryDone { client: ClientId(1), number: 2, epoch: Epoch(3), result };
         let wrong = Answer::Posts { posts: vec![], more: false, cursor: VersionVector::new() };
         let event = perform(&store, clock, &|_| done(Ok(wrong.clone())));

@@ -157,7 +157,8 @@ pub(super) fn recover(place: &HostPlace) -> io::Result<()> {
         copy.merge(stored.into_iter().map(|record| record.value));
         let stamp = copy.next_stamp(Clock::start().now().wall);
         for setting in copy.settings.values_mut().filter(|setting| network.contains(&setting.key.as_str())) {
-            (setting.stamp, setting.value) = (stamp, None);
+            setting.stamp = stamp;
+            setting.value = None;
         }
     })
 }

@@ -119,7 +119,8 @@ impl SiblingWatcher {
             match handle.clone_pidfd().and_then(watch) {
                 Ok(pidfd) => {
                     let ended = Command::Ended(sibling.id, handle.process());
-                    let (sender, cancel) = (self.sender.clone(), cancel.clone());
+                    let sender = self.sender.clone();
+                    let cancel = cancel.clone();
                     tasks.spawn(async move {
                         tokio::select! {
                             () = cancel.cancelled() => {}
@@ -215,7 +216,8 @@ mod tests {
     #[tokio::test]
     async fn stops_deaths_starts_and_shutdowns_are_reported() {
         let folder = tempfile::tempdir().unwrap();
-        let (host, id): (HostId, ProcessId) = ("h".parse().unwrap(), "W5".parse().unwrap());
+        let host: HostId = "h".parse().unwrap();
+        let id: ProcessId = "W5".parse().unwrap();
         std::fs::create_dir_all(pid_folder(folder.path(), host)).unwrap();
         let path = pid_path(folder.path(), host, id);
         let report = |life, pid| Input::Sibling { process: id, life, pid };
@@ -225,7 +227,8 @@ mod tests {
         assert_eq!(watcher.look(), []);
         let commands = watcher.commands();
         let (events, mut inbox) = mpsc::channel(8);
-        let (tasks, cancel) = (Tracker::new(), CancellationToken::new());
+        let tasks = Tracker::new();
+        let cancel = CancellationToken::new();
         tasks.spawn(watcher.run(tasks.clone(), cancel.clone(), events));
 
         let mut child = sleeper();
@@ -254,7 +257,8 @@ mod tests {
     #[test]
     fn a_process_is_not_reported_dead_because_its_pid_file_cannot_be_read() {
         let folder = tempfile::tempdir().unwrap();
-        let (host, id): (HostId, ProcessId) = ("h".parse().unwrap(), "W5".parse().unwrap());
+        let host: HostId = "h".parse().unwrap();
+        let id: ProcessId = "W5".parse().unwrap();
         let path = pid_path(folder.path(), host, id);
         std::fs::create_dir_all(&path).unwrap();
         let mut watcher = SiblingWatcher::new(folder.path(), host, [id].into_iter());

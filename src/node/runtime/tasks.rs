@@ -74,7 +74,8 @@ pub(super) fn start(
     );
     let (events, inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
     let (client_events, client_inbox) = mpsc::channel(limits::INPUTS_WAITING_MAX);
-    let (tracker, cancel) = (Tracker::new(), CancellationToken::new());
+    let tracker = Tracker::new();
+    let cancel = CancellationToken::new();
     let shared = Arc::new(Shared {
         endpoint,
         topology: config.topology.clone(),
@@ -99,7 +100,8 @@ pub(super) fn start(
     let mut first = watcher.look();
     first.extend(stored_claim(&*store, &first));
     if writer == RunIn::Thread {
-        let (folder, pid_file) = (data.join(host.id.to_string()), pids::pid_path(data, host.id, config.me));
+        let folder = data.join(host.id.to_string());
+        let pid_file = pids::pid_path(data, host.id, config.me);
         let files = Files { store: Arc::clone(&store), folder, pid_file };
         tracker.spawn(files.watch(cancel.clone(), events.clone()));
     }
@@ -196,7 +198,8 @@ mod tests {
         let store = MemoryStore::new();
         store.take_epoch(&WriterMark { process: id("W2"), pid: 7, version: 1 }).unwrap();
         let takes_epoch = |life: Life, pid: u32, within_ms: u64| {
-            let (mut node, mut out) = (one_of_two("W1"), Outputs::new());
+            let mut node = one_of_two("W1");
+            let mut out = Outputs::new();
             let mut first = vec![Input::Sibling { process: id("W2"), life, pid }];
             first.extend(stored_claim(&store, &first));
             for input in first {
@@ -216,7 +219,8 @@ mod tests {
     #[test]
     fn a_process_that_starts_first_leaves_the_duty_to_a_higher_rank() {
         let takes_epoch_at = |name: &str, inputs: &[(u64, Input)]| {
-            let (mut node, mut out) = (one_of_two(name), Outputs::new());
+            let mut node = one_of_two(name);
+            let mut out = Outputs::new();
             (0..20_000).step_by(100).find(|ms| {
                 for (_, input) in inputs.iter().filter(|(due, _)| due == ms) {
                     node.handle_input(at(*ms), input.clone(), &mut out);

@@ -15,10 +15,14 @@ static CURRENT: LazyLock<watch::Sender<Option<(Topology, Settings)>>> = LazyLock
 
 /// Replaces the values that need no restart with those of `new`.
 pub(crate) fn update((topology, settings): (&mut Topology, &mut Settings), new: (&Topology, &Settings)) {
-    let (contact, new) = (new.0.web.contact.clone(), new.1.clone());
+    let contact = new.0.web.contact.clone();
+    let new = new.1.clone();
     topology.web.contact = contact;
-    (settings.email, settings.alerts, settings.federation) = (new.email, new.alerts, new.federation);
-    (settings.backup, settings.is_drill) = (new.backup, new.is_drill);
+    settings.email = new.email;
+    settings.alerts = new.alerts;
+    settings.federation = new.federation;
+    settings.backup = new.backup;
+    settings.is_drill = new.is_drill;
     settings.backup_credentials_hash = new.backup_credentials_hash;
     settings.allows_private_outbound = new.allows_private_outbound;
     settings.holds_waves = new.holds_waves;

@@ -31,7 +31,10 @@ impl Loss {
         after: (&Topology, &Settings),
         store_bytes: impl FnOnce() -> Option<u64>,
     ) -> Vec<Self> {
-        let ((old_posts, old), (new_posts, new)) = ((before.0.posts, before.1), (after.0.posts, after.1));
+        let old_posts = before.0.posts;
+        let old = before.1;
+        let new_posts = after.0.posts;
+        let new = after.1;
         let place = |bucket: &BucketConfig| (bucket.endpoint.clone(), bucket.name.clone(), bucket.prefix.clone());
         let leaves_bucket = old.bucket.is_some() && old.bucket.as_ref().map(place) != new.bucket.as_ref().map(place);
         let may_delete = |settings: &Settings| settings.bucket.as_ref().map(|bucket| bucket.may_delete);

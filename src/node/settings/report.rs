@@ -40,7 +40,8 @@ pub(crate) async fn compare_gateways(settings: Settings) {
     ];
     let own: Vec<(u64, &str)> =
         services.iter().filter(|(.., is_set)| *is_set).map(|(bit, key, _)| (*bit, *key)).collect();
-    let (status, mut suspected) = (LocalStatus::get(), Vec::new());
+    let status = LocalStatus::get();
+    let mut suspected = Vec::new();
     status.set_gauge(SERVICES_GAUGE, own.iter().map(|(bit, _)| bit).sum());
     status.set_alarms("differing settings", Vec::new());
     if own.is_empty() {

@@ -180,7 +180,8 @@ impl<W: Write> Writer<W> {
 
     /// Writes a table without its derived rows. It seeks past those, because they take a fifth of the store.
     fn table(&mut self, rows: &dyn Rows, table: Table) -> io::Result<()> {
-        let (mut next, mut result) = (Some(Vec::new()), Ok(()));
+        let mut next = Some(Vec::new());
+        let mut result = Ok(());
         while let Some(from) = next.take() {
             rows.ascend(table, &from, &[], &mut |key, value| {
                 if let Some(first) = key.first().filter(|first| search_index::has_row(table, &[**first])) {
@@ -316,7 +317,8 @@ impl<R: Read> Frames<R> {
         if version > VERSION {
             return Err(InvalidBackup::Newer { what: "backup format", found: version, newest: VERSION });
         }
-        (frames.sum, frames.at) = (found, found.len() as u64);
+        frames.sum = found;
+        frames.at = found.len() as u64;
         Ok(frames)
     }
 
@@ -330,7 +332,8 @@ impl<R: Read> Frames<R> {
 
     /// Reads a frame into `body`, and checks its sum.
     fn next(&mut self) -> Result<(), InvalidBackup> {
-        let (mut length, mut sum) = ([0; 4], [0; SUM_BYTES]);
+        let mut length = [0; 4];
+        let mut sum = [0; SUM_BYTES];
         self.fill(&mut length)?;
         let size = to_usize(u32::from_be_bytes(length));
         if size > limits::BACKUP_FRAME_BYTES_MAX {
@@ -343,7 +346,8 @@ impl<R: Read> Frames<R> {
         if sum != next_sum(&self.sum, length, &body) {
             return Err(damaged(self.at, "its checksum does not match"));
         }
-        (self.body, self.sum) = (body, sum);
+        self.body = body;
+        self.sum = sum;
         self.at += (length.len() + size + SUM_BYTES) as u64;
         Ok(())
     }

@@ -90,7 +90,8 @@ pub(super) fn convert(early: &dyn Rows, current: Option<&dyn Rows>, target: &dyn
     let old = commit::store_state(current.unwrap_or(early));
     let mut next = Some(Vec::new());
     while let Some(at) = next.take() {
-        let (mut requests, mut bytes) = (Vec::new(), 0);
+        let mut requests = Vec::new();
+        let mut bytes = 0;
         early.ascend(Table::Requests, &at, &[], &mut |key, value| {
             if bytes >= limits::SNAPSHOT_BYTES_MAX {
                 next = Some(key.to_vec());
@@ -163,7 +164,8 @@ fn convert_request(early: &dyn Rows, old: &StoreState, request: Request) -> Resu
         return Err(format!("the row that request {id} of user {user} wrote is missing"));
     }
     if let Some(payload) = &payload {
-        let (before, hash) = (first.content, blake3::hash(&encode(payload)));
+        let before = first.content;
+        let hash = blake3::hash(&encode(payload));
         for entry in entries.iter_mut().filter(|entry| entry.content == before) {
             entry.content.copy_from_slice(&hash.as_bytes()[..before.len()]);
         }
@@ -178,7 +180,8 @@ fn convert_request(early: &dyn Rows, old: &StoreState, request: Request) -> Resu
 
 /// Reads the effect of a request's first entry.
 fn effect(early: &dyn Rows, user: UserId, kind: Kind, first: &Carrier) -> Option<Payload> {
-    let (hlc, Origin { host, incarnation }) = (first.hlc.0.to_be_bytes(), first.origin);
+    let hlc = first.hlc.0.to_be_bytes();
+    let Origin { host, incarnation } = first.origin;
     let timestamp = [&hlc[..], &host.to_bytes(), &incarnation.to_be_bytes()].concat();
     let row = |table, subject: &[u8]| early.get(table, &[&user.0, subject, &timestamp].concat());
     Some(match kind {

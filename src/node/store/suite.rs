@@ -174,7 +174,8 @@ fn walks_cover_a_table_of_many_pages() {
         for (from, to) in
             [(0, 6_000), (0, 9_000), (1, 2), (2_999, 3_333), (5_998, 5_999), (5_999, 9_000), (7_000, 8_000)]
         {
-            let (low, high) = (u32::to_be_bytes(from), u32::to_be_bytes(to));
+            let low = u32::to_be_bytes(from);
+            let high = u32::to_be_bytes(to);
             let mut wanted: Vec<_> = (0..3_000).map(key).filter(|key| (low..high).contains(key)).collect();
             let keys = |found: Found| -> Vec<Vec<u8>> { found.into_iter().map(|(key, _)| key).collect() };
             store.read(&mut |rows| assert_eq!(keys(ascending(rows, Table::Posts, &low, &high)), wanted)).unwrap();
@@ -189,7 +190,8 @@ fn walks_cover_a_table_of_many_pages() {
 fn a_key_that_is_too_long_is_not_found() {
     each(|store| {
         let longest = [b'n'; 511];
-        let (long, longer) = ([b'n'; 512], [b'n'; 5_000]);
+        let long = [b'n'; 512];
+        let longer = [b'n'; 5_000];
         store.put(Table::Names, &[(b"a", b"1"), (&longest, b"2"), (b"z", b"3")]).unwrap();
         let cases: [(&[u8], &[u8], usize); 8] = [
             (&long, b"", 1),

@@ -55,7 +55,8 @@ impl Variables {
 
     /// Reads `NAME=VALUE` lines: an environment file, or the default profile of an AWS credentials file.
     fn parse(text: &str) -> Self {
-        let (mut variables, mut is_default) = (BTreeMap::new(), true);
+        let mut variables = BTreeMap::new();
+        let mut is_default = true;
         for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
             if line.starts_with('[') {
                 is_default = line == "[default]";
@@ -112,7 +113,8 @@ impl Variables {
 pub(super) fn client(config: &BucketConfig, base: &Path, patience: Patience) -> Result<AmazonS3, AccessError> {
     let file = config.credentials.as_ref().map(|path| Variables::read(&base.join(path)));
     let variables = file.transpose()?.unwrap_or_else(Variables::of_environment);
-    let (credential, endpoint) = (variables.credential()?, variables.endpoint(config.endpoint.as_deref())?);
+    let credential = variables.credential()?;
+    let endpoint = variables.endpoint(config.endpoint.as_deref())?;
     let signer = Signer { credential: variables.credential()?, region: variables.region()? };
     AmazonS3Builder::new()
         .with_credentials(Arc::new(StaticCredentialProvider::new(credential)))

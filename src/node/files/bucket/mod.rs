@@ -119,8 +119,8 @@ impl Bucket {
 
     /// `None` for a key that Gaggle would not write. Such an object is never touched.
     fn object(&self, meta: &ObjectMeta) -> Option<Object> {
-        let (hash, stored) =
-            (meta.location.parent()?.filename()?.parse().ok()?, meta.location.filename()?.parse().ok()?);
+        let hash = meta.location.parent()?.filename()?.parse().ok()?;
+        let stored = meta.location.filename()?.parse().ok()?;
         Some(Object { hash, stored: Wall(stored), bytes: meta.size }).filter(|found| self.key(*found) == meta.location)
     }
 
@@ -172,9 +172,12 @@ impl Bucket {
 
     /// Downloads an object into a temporary file in a folder. `None` if it does not match its hash.
     pub(super) async fn get(&self, object: Object, folder: &Path) -> Result<Option<NamedTempFile>, FileError> {
-        let (client, key, folder) = (self.client()?, self.key(object), folder.to_owned());
+        let client = self.client()?;
+        let key = self.key(object);
+        let folder = folder.to_owned();
         let mut body = self.step(client.get(&key)).await?.into_stream();
-        let (mut draft, mut bytes) = (blocking(move || Draft::new(&folder).map(Box::new)).await?, 0);
+        let mut draft = blocking(move || Draft::new(&folder).map(Box::new)).await?;
+        let mut bytes = 0;
         while bytes <= object.bytes
             && let Some(chunk) = self.step(body.try_next()).await?
         {
@@ -240,7 +243,8 @@ impl Bucket {
 
     /// The object in which a store says how far its history has come. It is empty if there is none.
     pub(super) async fn read_mark(&self) -> Result<Vec<u8>, FileError> {
-        let (client, key) = (self.client()?, self.root.clone().join(MARK));
+        let client = self.client()?;
+        let key = self.root.clone().join(MARK);
         let read = async {
             match client.get(&key).await {
                 Ok(found) if found.meta.size <= MARK_BYTES_MAX => Ok(found.bytes().await?.into()),
@@ -252,7 +256,8 @@ impl Bucket {
     }
 
     pub(super) async fn write_mark(&self, bytes: Vec<u8>) -> Result<(), FileError> {
-        let (client, key) = (self.client()?, self.root.clone().join(MARK));
+        let client = self.client()?;
+        let key = self.root.clone().join(MARK);
         self.step(client.put(&key, bytes.into())).await.map(drop)
     }
 }

@@ -44,7 +44,8 @@ impl Objects {
     pub fn list(&self, folder: &str) -> io::Result<BTreeMap<String, u64>> {
         let (bucket, folder) = self.at(folder);
         let list = async move {
-            let (mut objects, start) = (bucket.client()?.list(Some(&folder)), format!("{folder}/"));
+            let mut objects = bucket.client()?.list(Some(&folder));
+            let start = format!("{folder}/");
             let mut found = BTreeMap::new();
             while let Some(meta) = bucket.step(objects.try_next()).await? {
                 found.extend(meta.location.as_ref().strip_prefix(&start).map(|key| (key.to_owned(), meta.size)));
@@ -56,7 +57,8 @@ impl Objects {
 
     /// Begins an object of up to this size. The size must be known, because some stores need parts of equal length.
     pub fn create(&self, key: &str, bytes_max: u64) -> Upload {
-        let ((bucket, key), part_bytes) = (self.at(key), to_usize(part_bytes(bytes_max)));
+        let (bucket, key) = self.at(key);
+        let part_bytes = to_usize(part_bytes(bytes_max));
         Upload { bucket, key, part_bytes, part: Vec::new(), multipart: None }
     }
 
@@ -105,7 +107,8 @@ pub struct Upload {
 
 impl Upload {
     fn send_part(&mut self) -> io::Result<()> {
-        let (bucket, key) = (Arc::clone(&self.bucket), self.key.clone());
+        let bucket = Arc::clone(&self.bucket);
+        let key = self.key.clone();
         let begin = async move { bucket.step(bucket.client()?.put_multipart(&key)).await };
         let multipart = self.multipart.take().map_or_else(|| block_on_transfer_thread(begin)?.map_err(plain), Ok)?;
         let put = self.multipart.insert(multipart).put_part(std::mem::take(&mut self.part).into());
@@ -118,7 +121,9 @@ impl Upload {
         if self.multipart.is_some() {
             self.send_part()?;
         }
-        let (bucket, key, whole) = (Arc::clone(&self.bucket), self.key.clone(), std::mem::take(&mut self.part));
+        let bucket = Arc::clone(&self.bucket);
+        let key = self.key.clone();
+        let whole = std::mem::take(&mut self.part);
         let Some(mut multipart) = self.multipart.take() else {
             let put = async move { bucket.step(bucket.client()?.put(&key, whole.into())).await };
             return block_on_transfer_thread(put)?.map(drop).map_err(plain);

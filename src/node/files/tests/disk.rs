@@ -14,7 +14,8 @@ fn content(bytes: &[u8]) -> Content {
 
 /// Stores a file, and returns its path.
 fn add(folder: &Path, bytes: &[u8]) -> PathBuf {
-    let (disk, hash) = (Disk::new(folder), content(bytes).hash);
+    let disk = Disk::new(folder);
+    let hash = content(bytes).hash;
     let mut draft = Draft::new(&disk.temporary(0).unwrap()).unwrap();
     draft.append(bytes).unwrap();
     disk.install(draft.finish(hash).unwrap().path(), hash).unwrap();
@@ -37,7 +38,9 @@ fn wrong_bytes_never_get_a_name() {
 #[test]
 fn a_file_is_removed_only_after_its_grace_period_and_outside_a_backup() {
     let folder = tempfile::tempdir().unwrap();
-    let (disk, path, hash) = (Disk::new(folder.path()), add(folder.path(), b"one"), content(b"one").hash);
+    let disk = Disk::new(folder.path());
+    let path = add(folder.path(), b"one");
+    let hash = content(b"one").hash;
     assert!(!disk.remove(hash).unwrap());
     make_old(&path);
     add(folder.path(), b"one");
@@ -53,7 +56,9 @@ fn a_file_is_removed_only_after_its_grace_period_and_outside_a_backup() {
 #[test]
 fn a_damaged_file_is_set_aside_until_a_good_copy_arrives() {
     let folder = tempfile::tempdir().unwrap();
-    let (disk, path, one) = (Disk::new(folder.path()), add(folder.path(), b"one"), content(b"one"));
+    let disk = Disk::new(folder.path());
+    let path = add(folder.path(), b"one");
+    let one = content(b"one");
     disk.scrub(one.hash).unwrap();
     assert!(disk.open(one).unwrap().is_some());
     fs::write(&path, b"onE").unwrap();
@@ -69,7 +74,8 @@ fn uploads_leave_the_reserve_and_crashes_leave_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let disk = Disk::new(folder.path());
     assert!(matches!(disk.scratch(u64::MAX).map_err(FileError::from), Err(FileError::DiskFull)));
-    let (left, in_use) = (disk.scratch(0).unwrap(), disk.scratch(0).unwrap());
+    let left = disk.scratch(0).unwrap();
+    let in_use = disk.scratch(0).unwrap();
     fs::write(left.path().join("upload"), b"one").unwrap();
     make_old(left.path());
     disk.remove_leftovers().unwrap();
@@ -79,7 +85,9 @@ fn uploads_leave_the_reserve_and_crashes_leave_nothing() {
 #[test]
 fn a_good_file_that_was_set_aside_comes_back() {
     let folder = tempfile::tempdir().unwrap();
-    let (disk, path, one) = (Disk::new(folder.path()), add(folder.path(), b"one"), content(b"one"));
+    let disk = Disk::new(folder.path());
+    let path = add(folder.path(), b"one");
+    let one = content(b"one");
     fs::rename(&path, path.with_extension("damaged")).unwrap();
     disk.scrub(one.hash).unwrap();
     assert!(disk.open(one).unwrap().is_some() && !path.with_extension("damaged").exists());

@@ -63,7 +63,8 @@ fn a_redraft_needs_version_9_and_keeps_nothing_of_a_removed_post() {
 #[test]
 fn evidence_survives_a_concurrent_delete_and_expires_permanently() {
     let (mut world, post) = with_post(limits::VERSION_9);
-    let (id, classification) = (UserId([3; 16]), Classification::default());
+    let id = UserId([3; 16]);
+    let classification = Classification::default();
     let report = Report { account: owner(), posts: vec![post.clone()], comment: String::new(), classification };
     world.request(0, Operation::delete(post.clone())).unwrap();
     world.request_as(BOB, 2, Operation::register("bob".parse().unwrap())).unwrap();

@@ -216,7 +216,9 @@ fn the_cache_keeps_the_most_recently_used_files_that_fit() {
 fn a_host_with_other_peers_does_not_consent() {
     let mut world = World::new(None);
     let upload = world.store(&[0], 0);
-    let (rows, hash, now) = (&world.hosts[0].rows, world.uploads[upload].hash, world.clock(0));
+    let rows = &world.hosts[0].rows;
+    let hash = world.uploads[upload].hash;
+    let now = world.clock(0);
     let proposal = plan::propose(rows, &names(), &[hash], now);
     assert_eq!(plan::consent(rows, &names(), &proposal, now).files, [hash]);
     let more: BTreeSet<_> = names().into_iter().chain(["new".parse().unwrap()]).collect();
@@ -273,7 +275,8 @@ fn only_a_live_upload_can_be_attached() {
 
 #[test]
 fn every_shard_is_scrubbed_once_in_a_period() {
-    let (period, start) = (Duration::from_secs(2_560), 1_800_000_000_123_456);
+    let period = Duration::from_secs(2_560);
+    let start = 1_800_000_000_123_456;
     let at = |second: u64| Wall(start + second * 1_000_000);
     let mut shards: Vec<u8> =
         (0..2_560).flat_map(|second| plan::shards_to_scrub(period, at(second), at(second + 1))).collect();
@@ -298,7 +301,8 @@ fn an_upload_has_a_limit_of_writes_and_counts_while_its_file_must_stay() {
 
 #[test]
 fn the_log_names_each_new_file_once_unless_it_is_truncated() {
-    let (mut world, mut cursor) = (World::new(None), VersionVector::new());
+    let mut world = World::new(None);
+    let mut cursor = VersionVector::new();
     let after = |world: &World, cursor: &mut _| uploads::needed_after(&world.hosts[1].rows, cursor, Wall(0));
     for _ in 0..2 {
         let new = upload(&mut world);

@@ -126,7 +126,8 @@ impl Run {
             .push(format!("  action {roll}, upload {upload:?}, post {:?}", post.as_ref().map(|post| &post.request)));
         let op = match (roll, upload, post) {
             (0..3, _, _) => {
-                let (hosts, content) = ([host].into_iter().chain(peer).collect::<Vec<_>>(), self.below(4));
+                let hosts = [host].into_iter().chain(peer).collect::<Vec<_>>();
+                let content = self.below(4);
                 return self.unrecorded.push((host, self.world.store(&hosts, content.try_into().unwrap())));
             }
             (3..7, _, _) => {
@@ -184,7 +185,8 @@ impl Run {
     /// Collects with earlier stores, and then brings the real ones back.
     fn roll_back(&mut self, (stores, taken): (Stores, Wall)) -> Result<(), String> {
         self.wait_long();
-        let (real, before) = (self.world.stores(), self.world.copies());
+        let real = self.world.stores();
+        let before = self.world.copies();
         self.world.start_with(stores);
         self.world.converge();
         // The steady clock is rolled back too, so nothing has expired since.

@@ -267,8 +267,8 @@ impl World {
     /// Stores a file through these hosts, of which the first is the gateway's, and returns the number of the upload. Equal
     /// contents are one file.
     pub(super) fn store(&mut self, hosts: &[usize], content: u8) -> usize {
-        let (hash, hosts) =
-            (FileHash([content; 32]), if self.hosts[hosts[0]].has_bucket { &hosts[..1] } else { hosts });
+        let hash = FileHash([content; 32]);
+        let hosts = if self.hosts[hosts[0]].has_bucket { &hosts[..1] } else { hosts };
         let stored = if self.mutant == Some(Mutant::SkipsPush) { &hosts[..1] } else { hosts };
         stored.iter().for_each(|host| self.install(*host, hash));
         let copies = hosts.iter().map(|host| self.holder(*host)).collect();
@@ -349,7 +349,9 @@ impl World {
     /// Restarts all hosts with other stores, beside the same files.
     pub(super) fn start_with(&mut self, stores: Stores) {
         for (host, (rows, ledger)) in self.hosts.iter_mut().zip(stores) {
-            (host.rows, host.ledger, host.round) = (rows, ledger, None);
+            host.rows = rows;
+            host.ledger = ledger;
+            host.round = None;
         }
     }
 
@@ -361,7 +363,9 @@ impl World {
     }
 
     pub(super) fn survey(&self, host: usize) -> Survey {
-        let (mut survey, now, mut disk) = (self.new_survey(host), self.clock(host), self.hosts[host].disk.clone());
+        let mut survey = self.new_survey(host);
+        let now = self.clock(host);
+        let mut disk = self.hosts[host].disk.clone();
         if self.mutant == Some(Mutant::TrustsDamagedFiles) {
             disk.values_mut().for_each(|file| file.is_damaged = false);
         }
@@ -371,7 +375,8 @@ impl World {
 
     /// The bucket as a host sees it; nothing if the host does not use it.
     fn survey_bucket(&self, host: usize) -> Survey {
-        let (mut survey, now) = (self.new_survey(host), self.clock(host));
+        let mut survey = self.new_survey(host);
+        let now = self.clock(host);
         if self.hosts[host].has_bucket {
             let needed = uploads::needed(&self.hosts[host].rows, &[], now);
             survey.add_objects(&needed, self.bucket.iter().copied().collect(), self.grace(), now);
@@ -407,8 +412,10 @@ impl World {
 
     /// Deletes superseded objects, and begins a round of collection.
     pub(super) fn propose(&mut self, host: usize) {
-        let (mut disk, mut bucket) = (self.survey(host), self.survey_bucket(host));
-        let (files, in_bucket) = (self.released(host, &mut disk), self.released(host, &mut bucket));
+        let mut disk = self.survey(host);
+        let mut bucket = self.survey_bucket(host);
+        let files = self.released(host, &mut disk);
+        let in_bucket = self.released(host, &mut bucket);
         let Survey { superseded, unused_objects: mut objects, .. } = bucket;
         objects.retain(|hash, _| in_bucket.contains(hash));
         for older in superseded {
@@ -424,7 +431,8 @@ impl World {
     /// Gets the response of another host to a host's proposal.
     pub(super) fn ask(&mut self, host: usize, other: usize) {
         let Some(mut proposal) = self.hosts[host].round.as_ref().map(|round| round.proposal.clone()) else { return };
-        let (rows, now) = (&self.hosts[other].rows, self.clock(other).min(self.measured));
+        let rows = &self.hosts[other].rows;
+        let now = self.clock(other).min(self.measured);
         if self.mutant == Some(Mutant::IgnoresLag) {
             proposal.held = VersionVector::new();
         }

@@ -43,7 +43,8 @@ impl MediaSource {
             return Ok(own);
         }
         // Nothing is cached, because this may run as another user, and would evict what readers need.
-        let (storage, folder) = (self.storage.clone(), self.folder.clone());
+        let storage = self.storage.clone();
+        let folder = self.folder.clone();
         match block_on_transfer_thread(async move { storage.download(content, folder).await })? {
             Ok(file) => Ok(Some(file.into_file())),
             Err(FileError::Unavailable) => self.fetch(content),
@@ -85,7 +86,8 @@ pub(super) fn restore(
 ) -> io::Result<()> {
     let install = |finished: Option<(FileHash, Draft)>| -> io::Result<()> {
         let Some((hash, draft)) = finished else { return Ok(()) };
-        let (storage, file) = (storage.clone(), draft.finish(hash)?);
+        let storage = storage.clone();
+        let file = draft.finish(hash)?;
         let content = Content { hash, bytes: file.as_file().metadata()?.len() };
         Ok(block_on_transfer_thread(async move { storage.restore(file, content).await })??)
     };

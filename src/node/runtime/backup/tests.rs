@@ -46,7 +46,8 @@ fn refusal(outcome: Result<BackupSummary, BackupError>) -> (Blame, String) {
 #[test]
 fn a_host_is_restored_only_on_its_machine() {
     let base = tempfile::tempdir().unwrap();
-    let (mut place, file) = (place(base.path()), base.path().join("a.backup"));
+    let mut place = place(base.path());
+    let file = base.path().join("a.backup");
     create_backup(&place, &file, &never()).unwrap();
     fs::remove_dir_all(place.folder()).unwrap();
     place.topology.hosts[0].processes[0].addr = "192.0.2.1:6001".parse().unwrap();
@@ -108,7 +109,8 @@ fn a_backup_of_a_missing_store_creates_nothing() {
 fn an_interrupted_command_leaves_nothing_behind() {
     let base = tempfile::tempdir().unwrap();
     let place = place(base.path());
-    let (file, stopped) = (base.path().join("a.backup"), never());
+    let file = base.path().join("a.backup");
+    let stopped = never();
     stopped.cancel();
     assert_eq!(refusal(create_backup(&place, &file, &stopped)).0, Blame::Interrupted);
     assert_eq!(names(base.path()), ["data"]);

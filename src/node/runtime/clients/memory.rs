@@ -30,7 +30,9 @@ async fn serve(shared: Arc<Shared>, MemoryConnection { key, requests, mut stream
     let version = shared.hello.versions.common(versions)?;
     let (frames, writer) = FrameWriter::new(send, limits::CLIENT_FRAMES_WAITING_MAX);
     frames.try_send(&shared.greeting()).ok()?;
-    let (client, rank, addr) = (shared.next_client(), shared.rank_of(key.as_ref()), Ipv4Addr::LOCALHOST.into());
+    let client = shared.next_client();
+    let rank = shared.rank_of(key.as_ref());
+    let addr = Ipv4Addr::LOCALHOST.into();
     let opened = Event::ClientOpened { client, key, rank, addr, version, frames, usage: Arc::default() };
     shared.client_events.send(opened).await.ok()?;
     let accept_streams = async {
@@ -48,7 +50,8 @@ async fn serve(shared: Arc<Shared>, MemoryConnection { key, requests, mut stream
 }
 
 async fn serve_stream(shared: Arc<Shared>, client: ClientId, pipe: DuplexStream) -> Option<()> {
-    let ((mut receive, mut send), feed) = (split(pipe), shared.next_feed());
+    let (mut receive, mut send) = split(pipe);
+    let feed = shared.next_feed();
     let opened = match FrameReader::new(&mut receive).read().await {
         Ok(Some(ClientFrame::Follow { list, token, since })) => Input::FeedOpened { client, feed, list, token, since },
         Ok(Some(ClientFrame::Subscribe { key, kind, token, since })) => {

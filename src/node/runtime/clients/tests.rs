@@ -24,7 +24,8 @@ impl Caller {
 
     async fn with(to: &End, identity: &Identity) -> Self {
         let endpoint = &to.shared.endpoint;
-        let (addr, key) = (endpoint.local_addr().unwrap(), endpoint.public_key());
+        let addr = endpoint.local_addr().unwrap();
+        let key = endpoint.public_key();
         let link = soon(ClientEndpoint::bind().unwrap().dial(addr, Some(key), Some(identity))).await.unwrap();
         let (send, receive) = soon(link.open_bi()).await.unwrap();
         let mut caller = Self { link, send, _receive: receive };
@@ -265,16 +266,21 @@ async fn open_with(caller: &Caller, first: &ClientFrame) -> (SendStream, FrameRe
 #[tokio::test]
 async fn only_a_gateway_gets_its_streams_in_one_frame_and_they_end_with_the_multiplexer() {
     let [mut end, _other] = pair();
-    let (user, _replies) = (Caller::new(&end).await, opened(&mut end).await);
+    let user = Caller::new(&end).await;
+    let _replies = opened(&mut end).await;
     let rejection = open_with(&user, &ClientFrame::Multiplex).await.1.read_within(PATIENCE).await;
     assert!(matches!(rejection, Ok(FeedFrame::Ended(_))), "{rejection:?}");
 
-    let (identity, mut keyring) = (Identity::generate().unwrap(), end.shared.keyring.subscribe());
+    let identity = Identity::generate().unwrap();
+    let mut keyring = end.shared.keyring.subscribe();
     std::fs::write(end.certs.path().join("M1.pub"), identity.public_key().to_string()).unwrap();
     soon(keyring.wait_for(|keyring| keyring.process(&identity.public_key()).is_some())).await.unwrap();
-    let (gateway, _replies) = (Caller::with(&end, &identity).await, opened(&mut end).await);
+    let gateway = Caller::with(&end, &identity).await;
+    let _replies = opened(&mut end).await;
     let (_send, mut shared) = open_with(&gateway, &ClientFrame::Multiplex).await;
-    let (token, since, mut streams) = (SessionToken::default(), VersionVector::new(), Vec::new());
+    let token = SessionToken::default();
+    let since = VersionVector::new();
+    let mut streams = Vec::new();
     let events = FeedFrame::Events { events: Vec::new(), cursor: since.clone(), token: token.clone() };
     let subscribe = ClientFrame::Subscribe { key: None, kind: StreamKind::Public, token, since };
     for _ in 0..3 {
@@ -283,7 +289,8 @@ async fn only_a_gateway_gets_its_streams_in_one_frame_and_they_end_with_the_mult
         streams.push((own, feed, frames));
     }
     assert!(streams.iter().all(|(_, feed, frames)| frames.try_send(*feed, events.clone())));
-    let (frame, mut indexes) = (shared.read_within::<MultiplexFrame>(PATIENCE).await.unwrap(), Vec::new());
+    let frame = shared.read_within::<MultiplexFrame>(PATIENCE).await.unwrap();
+    let mut indexes = Vec::new();
     frame.unpack(|index, _, _| indexes.push(index)).unwrap();
     assert_eq!(indexes, streams.iter().map(|((send, _), ..)| send.id().index()).collect::<Vec<_>>());
     assert!(matches!(soon(end.client_events.recv()).await, Some(Event::FeedsWritten(feeds)) if feeds.len() == 3));

@@ -35,8 +35,10 @@ impl Rig {
     fn with(store: Arc<dyn Store>) -> Self {
         let [end, _] = pair();
         // The driver does not run: these channels have no other end.
-        let (events, client_events) = (mpsc::channel(1).1, mpsc::channel(1).1);
-        let (writer, watcher) = (mpsc::channel(1).0, mpsc::channel(1).0);
+        let events = mpsc::channel(1).1;
+        let client_events = mpsc::channel(1).1;
+        let writer = mpsc::channel(1).0;
+        let watcher = mpsc::channel(1).0;
         let clock = Clock::start();
         let (events_of_readers, answers) = mpsc::channel(1);
         let tasks = end.shared.tasks.clone();
@@ -145,7 +147,8 @@ async fn a_backlog_spread_over_many_connections_counts_as_one() {
         let refusal = Refusal::new(ErrorCode::NotJoined, "x".repeat(bytes));
         ServerFrame::Response { number: 1, token: SessionToken::default(), result: Err(refusal) }
     };
-    let (other, gateway) = (1_000, 1_001);
+    let other = 1_000;
+    let gateway = 1_001;
     let mut open: Vec<_> = (0..127).map(|client| rig.open(client)).collect();
     open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
     open.push(rig.open_as(gateway, Rank::Operator, Ipv4Addr::LOCALHOST));
@@ -183,7 +186,8 @@ async fn queries_go_to_reader_threads_but_probes_do_not() {
     let user = UserId::of(&KEY);
     let ask = |rig: &mut Rig, question| {
         let query = Query { user, question };
-        let (high_watermark, readers) = (VersionVector::new(), Default::default());
+        let high_watermark = VersionVector::new();
+        let readers = Default::default();
         rig.driver.perform(Output::Query {
             client: ClientId(1),
             number: 1,

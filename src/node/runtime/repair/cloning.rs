@@ -70,9 +70,11 @@ impl Cloner {
     async fn step(&self, donors: String) -> io::Result<()> {
         let held = self.blocking(|this| Ok(held_by(&this.store).filter(|_| is_writer(&this.store))));
         let Some(held) = held.await? else { return Ok(()) };
-        let (mut asked, mut is_near) = (BTreeSet::new(), true);
+        let mut asked = BTreeSet::new();
+        let mut is_near = true;
         while let Some(candidate) = self.repair.files.next_candidate(asked.clone()).await {
-            let (host, name) = (candidate.host(), candidate.host().to_string());
+            let host = candidate.host();
+            let name = candidate.host().to_string();
             match cloning::prospect(&held, &candidate.replica, donors.lines().filter(|line| *line == name).count()) {
                 Prospect::Donor => return self.attempt(candidate, format!("{donors}{name}\n")).await,
                 Prospect::Unsuitable => is_near = false,
@@ -97,7 +99,9 @@ impl Cloner {
             this.repair.folder.note(DONORS).metadata()?;
             this.repair.folder.write_note(DONORS, donors.as_bytes()).map(|()| lock)
         });
-        let (_lock, name, begun) = (begin.await?, donor.host(), Instant::now());
+        let _lock = begin.await?;
+        let name = donor.host();
+        let begun = Instant::now();
         self.send(Event::Input(Input::Upkeep(Upkeep::Cloning))).await;
         let draft = self.download(donor).await;
         // One blocking step, because the process may begin to restart as soon as the clone is installed.
@@ -122,9 +126,12 @@ impl Cloner {
     }
 
     async fn download(&self, donor: Candidate) -> io::Result<Draft> {
-        let (name, download) = (donor.host(), donor.download().await?);
-        let (head, (queue, mut parts)) = (download.head.clone(), mpsc::channel(QUEUED_PARTS));
-        let (megabytes, mut shown) = (head.bytes.div_ceil(1_000_000), None);
+        let name = donor.host();
+        let download = donor.download().await?;
+        let head = download.head.clone();
+        let (queue, mut parts) = mpsc::channel(QUEUED_PARTS);
+        let megabytes = head.bytes.div_ceil(1_000_000);
+        let mut shown = None;
         let write = self.blocking(move |Self { repair: Repair { folder, place, .. }, .. }| {
             let draft = Draft::create(folder, folder.0.join(DRAFT), &place.identity(), &head);
             let mut draft = draft.map_err(io::Error::other)?;

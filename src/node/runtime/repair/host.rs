@@ -97,7 +97,8 @@ pub(in crate::runtime) struct Repair {
 impl Repair {
     /// Also installs a handler that restarts this process after a crash in the store.
     pub(in crate::runtime) fn new(me: ProcessId, place: HostPlace, files: Files, program: PathBuf) -> io::Result<Self> {
-        let (folder, opened) = (DataFolder(place.folder()), OpenedStore::default());
+        let folder = DataFolder(place.folder());
+        let opened = OpenedStore::default();
         restart_on_crash(folder.clone(), opened.clone(), program.clone())?;
         let last_replica = Arc::new(LastReplica::new(folder.clone()));
         Ok(Self { me, place: Arc::new(place), folder, files, program, last_replica, opened })
@@ -175,10 +176,12 @@ impl Repair {
 
     /// Waits until the open store is found damaged and is set aside. Each process then notices that its files are gone.
     pub(in crate::runtime) async fn watch(self, store: Arc<LmdbStore>) {
-        let (mut reported, mut peer_since) = (String::new(), None::<Instant>);
+        let mut reported = String::new();
+        let mut peer_since = None::<Instant>;
         loop {
             sleep_until_beat(limits::DISK_LOOK_INTERVAL).await;
-            let (folder, store) = (self.folder.clone(), Arc::clone(&store));
+            let folder = self.folder.clone();
+            let store = Arc::clone(&store);
             let look = spawn_blocking(move || folder.finding().map(|finding| (finding, held_by(&store))));
             let Ok(Some((finding, held))) = look.await else {
                 self.last_replica.set(None);
@@ -201,9 +204,12 @@ impl Repair {
         held: Option<VersionVector>,
         reported: &mut String,
     ) -> Result<(), Kept> {
-        let (host, peers) = (self.place.host, self.files.peer_replicas().await);
+        let host = self.place.host;
+        let peers = self.files.peer_replicas().await;
         let found = format!("the store of {host} is damaged ({finding})");
-        let (this, what, begun) = (self.clone(), found.clone(), Instant::now());
+        let this = self.clone();
+        let what = found.clone();
+        let begun = Instant::now();
         let work = spawn_blocking(move || {
             let store = this.describe(condition, held)?;
             let candidates = damage::candidates(condition, &peers, this.peer_count());

@@ -16,7 +16,8 @@ use gaggle_engine::wire::events::{self, EventKind};
 
 /// Runs until the node ends.
 pub(in crate::runtime) async fn watch(repair: Repair, store: Arc<dyn Store>, node: mpsc::Sender<Event>) -> Option<()> {
-    let (server, host) = (FileServer::new(repair.files.clone(), &store), repair.place.host);
+    let server = FileServer::new(repair.files.clone(), &store);
+    let host = repair.place.host;
     let mut handover: Option<Progress> = None;
     while repair.place.topology.hosts.len() > 1 {
         sleep_until_beat(limits::HANDOVER_INTERVAL).await;

@@ -60,7 +60,8 @@ impl LastReplica {
 
     /// Reads a chunk of the snapshot. The transaction of `rows` keeps commits from reusing pages meanwhile. Blocks.
     pub(in crate::runtime) fn read(&self, rows: &dyn Rows, read: ReadId, at: &[u8], bytes_max: usize) -> Input {
-        let (mut store_state, mut range) = (commit::store_state(rows), lock(&self.range));
+        let mut store_state = commit::store_state(rows);
+        let mut range = lock(&self.range);
         range.take_if(|range| !range.requests.covers(at) || (range.is_finished && at.is_empty()));
         let range = range.get_or_insert_with(|| {
             let held = store_state.vector.clone();

@@ -68,10 +68,12 @@ impl Refiller {
 
     /// Waits until an empty store has what a filled peer had, or is accepted. Raises the alarm while no such peer responds.
     async fn wait_for_data(&self) -> io::Result<()> {
-        let (suspicion, mut target) = (self.repair.place.suspicion(), None);
+        let suspicion = self.repair.place.suspicion();
+        let mut target = None;
         let set_alarm = |alarm| LocalStatus::get().set_alarms("no data", Vec::from_iter(alarm));
         loop {
-            let (reader, folder) = (suspicion.clone(), self.repair.folder.clone());
+            let reader = suspicion.clone();
+            let folder = self.repair.folder.clone();
             // A clone has all that a filled peer had.
             let finding = spawn_blocking(move || reader.open(Sign::NoData).filter(|_| !folder.is_clone()));
             let Some(finding) = finding.await? else { break };
@@ -110,14 +112,16 @@ impl Refiller {
 
     /// Commits entries up to the first unreadable one, and counts them. Returns `None` if another process has finished.
     async fn salvage_log(&self, aside: &SetAside) -> io::Result<Option<u64>> {
-        let (mut pending, mut count) = (None, 0);
+        let mut pending = None;
+        let mut count = 0;
         while let Some(held) = self.next_salvage_step(aside).await? {
             let beyond = held.clone();
             let entries = match pending.take() {
                 Some(entries) => entries,
                 None => on_disk(aside, move |aside| salvage(&aside.0, &beyond)).await?,
             };
-            let (writes, wanted) = (entries.writes(&held), entries.vector());
+            let writes = entries.writes(&held);
+            let wanted = entries.vector();
             if held.covers(&wanted) && !entries.is_complete() {
                 count += entries.count();
             } else if writes.is_empty() && self.has_all_available(&held, &wanted).await {
@@ -133,9 +137,14 @@ impl Refiller {
     /// Like [`Self::salvage_log`], for the requests that the store still lacks. Their entries count as held only after
     /// all are merged, so that readers never see a post without a block that preceded it.
     async fn salvage_rows(&self, aside: &SetAside) -> io::Result<Option<u64>> {
-        let (mut at, mut range, mut count, mut counted) = (Vec::new(), None::<Arc<Carved>>, 0, None);
+        let mut at = Vec::new();
+        let mut range = None::<Arc<Carved>>;
+        let mut count = 0;
+        let mut counted = None;
         while let Some(held) = self.next_salvage_step(aside).await? {
-            let (folder, from, known) = (aside.0.clone(), at.clone(), range.filter(|range| range.covers(&at)));
+            let folder = aside.0.clone();
+            let from = at.clone();
+            let known = range.filter(|range| range.covers(&at));
             let read = self.read(move |rows| {
                 let carved = known.unwrap_or_else(|| Arc::new(carve_requests(&folder, &from, Wanted::LackedBy(rows))));
                 (carved.chunk(&from, limits::BATCH_BYTES_MAX, Some(rows)), carved)
@@ -166,7 +175,8 @@ impl Refiller {
         if held.covers(wanted) {
             return true;
         }
-        let (peers, count) = (self.repair.files.peer_replicas().await, self.repair.peer_count());
+        let peers = self.repair.files.peer_replicas().await;
+        let count = self.repair.peer_count();
         // Another host may be away for days, and the site needs this one meanwhile.
         let is_waiting = peers.iter().filter(|peer| peer.is_intact).count() < count;
         self.send(if is_waiting { Upkeep::Refilled } else { Upkeep::Salvaging }).await;
@@ -186,7 +196,8 @@ impl Refiller {
     async fn read<T: Send + 'static>(&self, reader: impl FnOnce(&dyn Rows) -> T + Send + 'static) -> io::Result<T> {
         let store = Arc::clone(&self.store);
         let work = spawn_blocking(move || {
-            let (mut reader, mut result) = (Some(reader), None);
+            let mut reader = Some(reader);
+            let mut result = None;
             store.read(&mut |rows| result = reader.take().map(|reader| reader(rows))).map_err(io::Error::other)?;
             result.ok_or_else(|| io::Error::other("the store has read nothing"))
         });

@@ -116,7 +116,10 @@ impl Checks {
         // Known damage needs no second finding, which could be a crash. The store itself records what it finds.
         let is_intact = self.repair.folder.finding().is_none() && self.store.check_roots().is_ok();
         if !is_writer(&self.store) || self.store.check().is_err() {
-            (self.scrub, self.round, self.next_pass, self.is_nearly_full) = (None, 0, 0, false);
+            self.scrub = None;
+            self.round = 0;
+            self.next_pass = 0;
+            self.is_nearly_full = false;
             ["store", "origins", "packing"]
                 .into_iter()
                 .for_each(|source| LocalStatus::get().set_alarms(source, Vec::new()));
@@ -221,7 +224,8 @@ impl Checks {
 
     /// Entries that have left the log must leave the journal too. The first rounds leave the disk to a failover.
     fn erase_journal(&mut self) {
-        let (now, mut cut) = (Clock::start().now().wall, VersionVector::new());
+        let now = Clock::start().now().wall;
+        let mut cut = VersionVector::new();
         let (at, erased) = &self.erased;
         if self.round < SLOW_ROUNDS || at.0.abs_diff(now.0) < micros(limits::JOURNAL_ERASURE_INTERVAL) {
             return;
@@ -247,7 +251,8 @@ impl Checks {
         let percent = (taken + 2 * limits::DISK_RESERVE) * 100 / limit;
         let threshold = if self.is_nearly_full { ALARM_PERCENT.1 } else { ALARM_PERCENT.0 };
         let was_nearly_full = std::mem::replace(&mut self.is_nearly_full, percent >= threshold);
-        let (host, megabytes) = (self.repair.place.host, limit / 1_000_000);
+        let host = self.repair.place.host;
+        let megabytes = limit / 1_000_000;
         let problem = format!("the store of {host} has reached {} % of its limit of {megabytes} MB", percent.min(100));
         if self.is_nearly_full && !was_nearly_full {
             LocalStatus::get().record(Event::new(EventKind::Storage, &problem, "raised an alarm"));

@@ -144,8 +144,8 @@ mod tests {
     #[test]
     fn a_claim_counts_through_the_restart_until_it_is_released_or_expires() {
         let [me, peer] = ["W1", "W2"].map(|id| id.parse().unwrap());
-        let (mut turn, start) =
-            (ClusterTurn::new(&Topology::parse(TWO_HOSTS, "").unwrap(), me), Clock::start().tokio_now());
+        let mut turn = ClusterTurn::new(&Topology::parse(TWO_HOSTS, "").unwrap(), me);
+        let start = Clock::start().tokio_now();
         // `None` is a silent peer, and an empty list one that has never claimed the turn.
         let mut is_free = |seconds, claims: Option<&[u64]>| {
             let report = claims.map(|claims| {

@@ -50,7 +50,8 @@ fn no_process_restarts_while_the_previous_one_is_down() {
     std::fs::write(&restart.turn, "").unwrap();
     assert!(restart.check_last(&file(&pair)).is_ok(), "no process has restarted yet");
     std::fs::write(&restart.turn, "W2").unwrap();
-    let (path, me) = (folder.path().join("W2"), OsProcess::current().unwrap());
+    let path = folder.path().join("W2");
+    let me = OsProcess::current().unwrap();
     pids::write_pid_file(&path, OsProcess { start: me.start + 1, ..me }).unwrap();
     assert!(restart.check_last(&file(&pair)).unwrap_err().to_string().starts_with("W2 has not come up"));
     assert!(restart.check_last(&file(&pair.replace("W2", "W3"))).is_ok(), "it was taken out");

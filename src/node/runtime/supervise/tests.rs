@@ -128,7 +128,8 @@ async fn signals_reach_only_the_named_child_and_a_stopped_child_exits_cleanly() 
     let folder = tempfile::tempdir().unwrap();
     let script = r#"echo "{\"ready\":\"$id\"}""#;
     let (supervisor, mut events) = start(folder.path(), script);
-    let (one, other): (ProcessId, ProcessId) = ("W1".parse().unwrap(), "W2".parse().unwrap());
+    let one: ProcessId = "W1".parse().unwrap();
+    let other: ProcessId = "W2".parse().unwrap();
     let mut ready = 0;
     while ready < 2 {
         ready += usize::from(matches!(events.recv().await.unwrap(), ChildEvent::Ready { .. }));

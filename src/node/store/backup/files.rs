@@ -75,7 +75,8 @@ impl FileChecker {
     /// Reads the body of a frame after its kind.
     pub(super) fn part(&mut self, body: &[u8], visit: &mut VisitFile<'_>) -> Result<(), FileError> {
         let (hash, part) = body.split_first_chunk().ok_or(FileError::NoHash)?;
-        let (hash, last) = (FileHash(*hash), self.current.as_ref().map(|(last, _)| *last));
+        let hash = FileHash(*hash);
+        let last = self.current.as_ref().map(|(last, _)| *last);
         if last > Some(hash) {
             return Err(FileError::Unordered);
         }

@@ -78,7 +78,8 @@ fn as_text(bytes: &[u8]) -> String {
     let places = frames(bytes);
     let mut text = format!("{}\n", HEXLOWER.encode(&bytes[..places[0]]));
     for frame in places.windows(2) {
-        let (body, sum) = (frame[0] + 4, frame[1] - SUM_BYTES);
+        let body = frame[0] + 4;
+        let sum = frame[1] - SUM_BYTES;
         let parts =
             [&bytes[frame[0]..body], &bytes[body..sum], &bytes[sum..frame[1]]].map(|part| HEXLOWER.encode(part));
         text += &format!("{}\n", parts.join(" "));
@@ -139,7 +140,9 @@ fn removed_moved_and_repeated_frames_are_found() {
     let right: Vec<usize> = (0..places.len() - 1).collect();
     assert_eq!(with(&right), bytes);
     for at in 0..right.len() - 1 {
-        let (mut without, mut twice, mut swapped) = (right.clone(), right.clone(), right.clone());
+        let mut without = right.clone();
+        let mut twice = right.clone();
+        let mut swapped = right.clone();
         without.remove(at);
         twice.insert(at, at);
         swapped.swap(at, at + 1);
@@ -202,13 +205,16 @@ fn unordered_rows_and_wrong_headers_are_found() {
 fn wrong_bytes_with_valid_checksums_do_no_harm() {
     let bytes = backup(&store(1, 3));
     let places = frames(&bytes);
-    let (mut refused, mut read_on) = (0, 0);
+    let mut refused = 0;
+    let mut read_on = 0;
     for (number, frame) in places.windows(2).enumerate() {
         for at in frame[0] + 4..frame[1] - SUM_BYTES {
             for change in [1, 0x80, 0xff] {
-                let (mut file, mut sum) = (start(VERSION_ROWS_ONLY).to_vec(), start(VERSION_ROWS_ONLY));
+                let mut file = start(VERSION_ROWS_ONLY).to_vec();
+                let mut sum = start(VERSION_ROWS_ONLY);
                 for (other, frame) in places.windows(2).enumerate() {
-                    let (length, mut body) = (&bytes[frame[0]..frame[0] + 4], bytes[frame[0] + 4..frame[1]].to_vec());
+                    let length = &bytes[frame[0]..frame[0] + 4];
+                    let mut body = bytes[frame[0] + 4..frame[1]].to_vec();
                     body.truncate(body.len() - SUM_BYTES);
                     if other == number {
                         body[at - frame[0] - 4] ^= change;
@@ -304,7 +310,8 @@ fn files_come_back_whole_or_the_backup_is_invalid() {
     let mut contents: [&[u8]; 3] = [b"", b"short", &long];
     contents.sort_by_key(|content| *blake3::hash(content).as_bytes());
     let bytes = with_files(&contents.map(|content| (content, content)));
-    let (mut reader, mut found) = (BackupReader::open(&bytes[..]).unwrap(), BTreeMap::<_, Vec<u8>>::new());
+    let mut reader = BackupReader::open(&bytes[..]).unwrap();
+    let mut found = BTreeMap::<_, Vec<u8>>::new();
     let mut visit = |hash, part: &[u8]| found.entry(hash).or_default().extend(part);
     while reader.step_with_files(&mut |_, _, _| {}, &mut visit).unwrap() == Progress::More {}
     assert!(found.values().eq(contents) && (reader.files(), reader.missing_files()) == (3, 1));
@@ -318,8 +325,10 @@ fn files_come_back_whole_or_the_backup_is_invalid() {
 
 #[test]
 fn the_limit_on_metadata_spares_rows_that_grow_with_the_site() {
-    let (store, value) = (store(1, 1), vec![0; 1 << 20]);
-    let (before, count) = (read(&backup(&store)).unwrap().2, (limits::BACKUP_META_BYTES_MAX >> 20) + 1);
+    let store = store(1, 1);
+    let value = vec![0; 1 << 20];
+    let before = read(&backup(&store)).unwrap().2;
+    let count = (limits::BACKUP_META_BYTES_MAX >> 20) + 1;
     let written = store.write(|rows| {
         (0..count).for_each(|number| rows.put(Table::Meta, format!("m{number}").as_bytes(), &value));
         Ok(())

@@ -96,7 +96,8 @@ fn node<'p>(file: &File, page: &'p [u8], offset: usize) -> Option<(&'p [u8], Cow
     if u16::from_ne_bytes(*flags) != BIG_VALUE {
         return Some((key, rest.get(..size)?.into()));
     }
-    let (start, mut stored) = (u64::from_ne_bytes(*rest.first_chunk()?).checked_mul(page.len() as u64)?, vec![0; size]);
+    let start = u64::from_ne_bytes(*rest.first_chunk()?).checked_mul(page.len() as u64)?;
+    let mut stored = vec![0; size];
     file.read_exact_at(&mut stored, start + PAGE_HEADER_BYTES as u64).ok()?;
     Some((key, stored.into()))
 }

@@ -83,7 +83,8 @@ impl Original<'_> {
         let Self { store, txn, .. } = &self;
         for (database, db) in (0..).zip(store.dbs.all()) {
             let empty = || ClonePart { database, rows: 0, bytes: Vec::new() };
-            let (mut part, mut left) = (empty(), db.len(txn)?);
+            let mut part = empty();
+            let mut left = db.len(txn)?;
             let mut ahead = ReadAhead::new(Some(&store.pager), &[], Ordering::Less);
             for row in db.iter(txn)? {
                 let (key, value) = row?;
@@ -172,7 +173,8 @@ impl Draft {
         head: &CloneHead,
     ) -> Result<Self> {
         let _ = fs::remove_dir_all(&own);
-        let (place, present) = (DraftPlace { data: data.clone(), own, spare_bytes }, data.store().symlink_metadata()?);
+        let place = DraftPlace { data: data.clone(), own, spare_bytes };
+        let present = data.store().symlink_metadata()?;
         if !present.is_dir() || present.dev() != data.0.metadata()?.dev() {
             return Err("the store's folder is a link or a mount point".into());
         }
@@ -193,7 +195,8 @@ impl Draft {
 
     fn commit(&mut self, last: impl FnOnce(&Self, &mut heed::RwTxn<'_>) -> Result<()>) -> Result<()> {
         self.place.check_space(0)?;
-        let (batch, mut txn) = (std::mem::take(&mut self.batch), self.store.env.write_txn()?);
+        let batch = std::mem::take(&mut self.batch);
+        let mut txn = self.store.env.write_txn()?;
         for part in batch {
             let db = self.store.dbs.all().nth(part.database.into()).ok_or("it has an unknown database")?;
             let mut rest = &part.bytes[..];
@@ -227,7 +230,8 @@ impl Draft {
 
     /// Verifies a copy of another host's store, and replaces `present` by it. All processes must then restart.
     pub(crate) fn install_clone(self, present: &LmdbStore) -> Result<()> {
-        let (identity, place) = (self.identity.clone(), self.close()?);
+        let identity = self.identity.clone();
+        let place = self.close()?;
         // Opening it checks its format and its cluster.
         let clone = open(&place.own, &identity, IfMissing::Fail)?;
         clone.check_cloneable()?;

@@ -77,8 +77,11 @@ impl LmdbStore {
     }
 
     pub(super) fn of(env::Opened { env, dbs, journal, options, files }: env::Opened) -> Self {
-        let (history, failed, cleared_at) = (History::default(), OnceLock::new(), AtomicU64::new(0));
-        let (limit, reads) = (options.map as u64, Default::default());
+        let history = History::default();
+        let failed = OnceLock::new();
+        let cleared_at = AtomicU64::new(0);
+        let limit = options.map as u64;
+        let reads = Default::default();
         let (recent, damage, is_unusable) = Default::default();
         Self {
             pager: Pager::new(env.clone(), options.cached_bytes),
@@ -246,7 +249,9 @@ impl LmdbStore {
         let mut last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
         let error = FirstError::default();
         // As the tables have it: that is all that an older program would see.
-        let (tables, version, history) = (View::new(&self.dbs, &txn, &error), last.version(), &self.history);
+        let tables = View::new(&self.dbs, &txn, &error);
+        let version = last.version();
+        let history = &self.history;
         let has_journal = commit::version(&tables) >= self.options.journal_since;
         let mut view = tables.under(std::mem::take(&mut last.newer));
         view.lookups = self.lookups(txn.id() - 1);
@@ -345,7 +350,8 @@ impl LmdbStore {
     pub(crate) fn pack(&self) -> Result<Packing, StoreError> {
         let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
-        let (plain_rows, before) = (self.plain_rows_max(&txn, place.newer), self.dbs.layout(&txn).ok());
+        let plain_rows = self.plain_rows_max(&txn, place.newer);
+        let before = self.dbs.layout(&txn).ok();
         if !self.dbs.is_packing_due(&txn, plain_rows).map_err(|error| self.classify(error))? {
             return Ok(Packing::Done);
         }
@@ -362,7 +368,9 @@ impl LmdbStore {
     pub(crate) fn packed_percent(&self) -> Option<u64> {
         let _in_store = InStore::enter();
         let txn = self.read_txn().ok()?;
-        let (layout, mut packed, mut all) = (self.dbs.layout(&txn).ok()?, 0, 0);
+        let layout = self.dbs.layout(&txn).ok()?;
+        let mut packed = 0;
+        let mut all = 0;
         for places in Table::ALL.map(|table| self.dbs.places(&layout, table)).iter().filter(|one| one.packed_rows > 0) {
             (packed, all) = (packed + places.packed_rows, all + places.count(&txn).ok()?);
         }
@@ -487,7 +495,8 @@ impl LmdbStore {
         let _in_store = InStore::enter();
         let (txn, place) = self.begin_read()?;
         self.check_catalogue(&txn)?;
-        let (version, error) = (place.version(), FirstError::default());
+        let version = place.version();
+        let error = FirstError::default();
         let mut view = View::new(&self.dbs, &txn, &error).under(place.newer);
         view.history = Some((version, &self.history));
         view.lookups = self.lookups(txn.id());

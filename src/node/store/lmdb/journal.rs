@@ -86,8 +86,10 @@ fn damaged() -> io::Error {
 /// Visits the records of a damaged store's journal whose checksums match, also those after a damaged one.
 pub(super) fn each_intact_record(folder: &Path, mut visit: impl FnMut(&[u8])) {
     let read = |name| std::fs::read(folder.join(name)).unwrap_or_default();
-    let (bytes, txn) = (read(JOURNAL), read(SYNCED).first_chunk().map_or(0, |txn| u64::from_le_bytes(*txn)));
-    let (mut rest, mut place) = (&bytes[..], Place::after(txn));
+    let bytes = read(JOURNAL);
+    let txn = read(SYNCED).first_chunk().map_or(0, |txn| u64::from_le_bytes(*txn));
+    let mut rest = &bytes[..];
+    let mut place = Place::after(txn);
     while let Some((sum, after)) = rest.split_first_chunk()
         && let Some((length, after)) = after.split_first_chunk()
         && let Some((rows, after)) = after.split_at_checked(to_usize(u32::from_le_bytes(*length)))
@@ -95,7 +97,8 @@ pub(super) fn each_intact_record(folder: &Path, mut visit: impl FnMut(&[u8])) {
         if !rows.is_empty() && place.then(rows, Newer::default()).sum == *sum {
             visit(rows);
         }
-        (rest, place.sum) = (after, *sum);
+        rest = after;
+        place.sum = *sum;
     }
 }
 
@@ -129,7 +132,8 @@ impl Journal {
             opened.map_err(|error| if error.kind() == ErrorKind::NotFound { damaged() } else { error })
         };
         let file = open(JOURNAL)?;
-        let (bytes, synced) = (file.metadata()?.len(), open(SYNCED)?);
+        let bytes = file.metadata()?.len();
+        let synced = open(SYNCED)?;
         let journal =
             Self { file, bytes, synced, known: Mutex::new(Place::after(txn as u64)), written: Mutex::default() };
         journal.catch_up(&mut journal.known(), journal.bytes)?;
@@ -313,7 +317,8 @@ mod tests {
     }
 
     fn append(journal: &Journal, txn: usize, number: u8) -> Place {
-        let (last, rows) = (journal.last(txn).unwrap(), record(number));
+        let last = journal.last(txn).unwrap();
+        let rows = record(number);
         let mut newer = last.newer.clone();
         newer.add(&rows).unwrap();
         let next = last.then(&rows, newer);
@@ -371,7 +376,8 @@ mod tests {
     #[test]
     fn a_reader_sees_only_synced_records_and_retries_after_a_reset() {
         let folder = tempfile::tempdir().unwrap();
-        let (writer, reader) = (journal(folder.path()), Journal::open(folder.path(), 5).unwrap());
+        let writer = journal(folder.path());
+        let reader = Journal::open(folder.path(), 5).unwrap();
         let over = |txn| reader.over(txn).unwrap().map(|place| place.newer);
         let first = append(&writer, 5, 1);
         assert_eq!(over(5), Some(Newer::default()), "it is written, but not synced");

@@ -130,7 +130,8 @@ fn migrate(
     }
     let new = layout(&draft, identity, Options::default(), IfMissing::Create);
     let new = new.and_then(|layout| require_current(&draft, layout)).map_err(OpenError::from)?;
-    let (txn, error) = (old.read_txn()?, FirstError::default());
+    let txn = old.read_txn()?;
+    let error = FirstError::default();
     let view = tables.as_ref().map(|dbs| View::new(dbs, &txn, &error));
     let early_rows = view.as_ref().map(|view| view as &dyn Rows);
     let mut converted = Err("its tables are missing".into());

@@ -47,7 +47,8 @@ impl Dbs {
         let before = self.layout(txn)?;
         let mut layout = before;
         for table in Table::ALL {
-            let (mut places, changes) = (self.places(&before, table), changes(table));
+            let mut places = self.places(&before, table);
+            let changes = changes(table);
             if places.should_begin(txn, plain_rows, changes.len())? {
                 places.stage = Stage::Mixed;
                 self.identity.put(txn, KEY_FORMAT, &FORMAT_PACKED.to_be_bytes())?;
@@ -115,7 +116,8 @@ impl Places {
 
     /// Packs the first of the older rows.
     fn step(&mut self, txn: &mut RwTxn<'_>) -> heed::Result<()> {
-        let (mut bytes, mut is_done) = (0, true);
+        let mut bytes = 0;
+        let mut is_done = true;
         while let Some(old) = self.old.filter(|_| bytes < STEP_BYTES) {
             bytes += match old.unpack(txn, self.plain, &[]) {
                 Ok(0) => break,
@@ -124,7 +126,9 @@ impl Places {
             };
             is_done = bytes < STEP_BYTES;
         }
-        let (prefix, mut moved, mut bytes) = (packed_prefix(self.table).unwrap_or_default(), Vec::new(), 0);
+        let prefix = packed_prefix(self.table).unwrap_or_default();
+        let mut moved = Vec::new();
+        let mut bytes = 0;
         let start = if prefix.is_empty() { Bound::Unbounded } else { Bound::Included(prefix) };
         for row in self.plain.range(txn, &(start, Bound::Unbounded))? {
             let (key, stored) = row?;

@@ -159,7 +159,8 @@ impl<'p> ReadAhead<'p> {
 
     /// The walk is at the plain row with this key.
     pub(super) fn at_row(&mut self, key: &[u8]) {
-        let (before, page) = (self.page, Page::of(key));
+        let before = self.page;
+        let page = Page::of(key);
         let Some(steps) = self.advance(page, STRIDE_MAX) else { return };
         // Branch pages lie between consecutive leaves.
         let is_in_order = (before.0..before.0 + 4).contains(&page.0);

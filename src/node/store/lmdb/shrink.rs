@@ -48,7 +48,8 @@ fn is_unused(folder: &Path) -> bool {
 /// Replaces the store by a copy, unless its rows take more than `taken_max` bytes.
 fn replace(folder: &Path, identity: &StoreIdentity, taken_max: u64) -> Result<()> {
     let _in_store = InStore::enter();
-    let (old, draft) = (open(folder, identity, IfMissing::Fail)?, folder.join(DRAFT));
+    let old = open(folder, identity, IfMissing::Fail)?;
+    let draft = folder.join(DRAFT);
     let taken = old.taken()?;
     // A store that is still being packed would have to be copied twice. One with early tables must keep them.
     if taken > taken_max || old.pack()? == Packing::Advanced || env::early_tables(&old.env)?.is_some() {

@@ -91,7 +91,8 @@ impl Dbs {
         txn: &RoTxn<'_>,
         keys: impl Iterator<Item = (Table, &'k [u8])>,
     ) -> heed::Result<()> {
-        let (layout, mut wanted) = (self.layout(txn)?, Vec::new());
+        let layout = self.layout(txn)?;
+        let mut wanted = Vec::new();
         for (table, key) in keys {
             let places = self.places(&layout, table);
             if places.stage_of(key) != Stage::Unpacked
@@ -105,7 +106,8 @@ impl Dbs {
     }
 
     pub(super) fn places(&self, layout: &Layout, table: Table) -> Places {
-        let ((stage, packed_rows), db) = (layout[table as usize], self.identity);
+        let (stage, packed_rows) = layout[table as usize];
+        let db = self.identity;
         let old = (stage != Stage::Packed && format2::TABLES.contains(&table)).then_some(OldBlocks { db, table });
         Places { table, stage, packed_rows, plain: self.plain[table as usize], old, packed: Packed { db, table } }
     }
@@ -217,7 +219,8 @@ pub(super) fn overlay<'u>(
     order: Ordering,
     visit: &mut Visit<'_>,
 ) -> heed::Result<Walk> {
-    let (mut upper, mut failure) = (upper.peekable(), Ok(()));
+    let mut upper = upper.peekable();
+    let mut failure = Ok(());
     let walk = lower(&mut |key, value| {
         while let Some(row) = upper.next_if(|row| !row.as_ref().is_ok_and(|(own, _)| key.cmp(own) == order)) {
             let Ok((own, value)) = row.map_err(|error| failure = Err(error)) else { return Walk::Stop };

@@ -43,7 +43,8 @@ impl LmdbStore {
     /// The rows as LMDB has them, each with the number of its database.
     pub(in crate::store) fn dump_databases(&self) -> Vec<(usize, Vec<u8>, Vec<u8>)> {
         self.flush();
-        let (txn, mut all) = (self.env.read_txn().unwrap(), Vec::new());
+        let txn = self.env.read_txn().unwrap();
+        let mut all = Vec::new();
         for (number, db) in self.dbs.all().enumerate() {
             all.extend(db.iter(&txn).unwrap().map(Result::unwrap).map(|(key, row)| (number, key.into(), row.into())));
         }

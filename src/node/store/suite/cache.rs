@@ -34,7 +34,8 @@ fn ask(key: PublicKey, id: RequestId, op: WriteOp) -> Write {
 
 /// A user at another host registered this name earlier.
 fn earlier_claim(name: &str) -> Write {
-    let (origin, key) = (Origin { host: name.parse().unwrap(), incarnation: 1 }, key(usize::from(name.as_bytes()[0])));
+    let origin = Origin { host: name.parse().unwrap(), incarnation: 1 };
+    let key = key(usize::from(name.as_bytes()[0]));
     let entry = Entry {
         id: EntryId { origin, seq: Seq(1) },
         hlc: Hlc(1),
@@ -73,8 +74,10 @@ impl Script {
     }
 
     fn step(&mut self, what: u8, who: usize, chance: usize) -> Write {
-        let (post, name) = (self.posts[chance % self.posts.len()].clone(), NAMES[chance % NAMES.len()]);
-        let (text, value) = (format!("{chance}").parse().unwrap(), if chance < 60 { Value::On } else { Value::Off });
+        let post = self.posts[chance % self.posts.len()].clone();
+        let name = NAMES[chance % NAMES.len()];
+        let text = format!("{chance}").parse().unwrap();
+        let value = if chance < 60 { Value::On } else { Value::Off };
         let op = match what {
             0 => return earlier_claim(name),
             1 => return Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(8), rows_min: 1 }),
@@ -120,7 +123,8 @@ proptest! {
         // The journal is moved into the tables every few commits.
         let store = with_journal(folder.path(), 4 << 10);
         let epoch = store.take_epoch(&writer("W5", 5)).unwrap().epoch;
-        let (mut script, mut cache) = (Script::default(), Cache::default());
+        let mut script = Script::default();
+let mut cache = Cache::default();
         let commit = |writes: Vec<Write>| {
             store.commit(epoch, Wall(1_000), writes.into_iter().map(|write| (WriteId(1), write)).collect()).unwrap();
         };

@@ -14,14 +14,16 @@ fn fill(store: &LmdbStore, incarnation: u32, version: u16) {
 
 /// Clones a donor into a new host, after `prepare` has changed either. Returns the error, if the host has kept its store.
 fn try_clone(version: u16, prepare: fn(&LmdbStore, &LmdbStore), in_transit: fn(&mut ClonePart)) -> Result<(), String> {
-    let (folders, own) =
-        ([0; 2].map(|_| tempfile::tempdir().unwrap()), StoreIdentity { host: "two".parse().unwrap(), ..identity() });
-    let (donor, data) = (with_journal(folders[0].path(), 4 << 10), DataFolder(folders[1].path().to_owned()));
+    let folders = [0; 2].map(|_| tempfile::tempdir().unwrap());
+    let own = StoreIdentity { host: "two".parse().unwrap(), ..identity() };
+    let donor = with_journal(folders[0].path(), 4 << 10);
+    let data = DataFolder(folders[1].path().to_owned());
     let present = LmdbStore::open(&data.0, &own).unwrap();
     data.write_note(DONORS, b"one\n").unwrap();
     fill(&donor, 1, version);
     prepare(&donor, &present);
-    let (original, id) = (donor.original().unwrap(), data.store_id().unwrap());
+    let original = donor.original().unwrap();
+    let id = data.store_id().unwrap();
     assert!(!original.head.journal.is_empty());
     let mut draft = Draft::create(&data, data.0.join("draft"), &own, &original.head).unwrap();
     let copied = original.each_part(|mut part| {

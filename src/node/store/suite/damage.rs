@@ -14,7 +14,8 @@ fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {
     let store = lmdb(folder.path());
     store.put(Table::Users, &[(b"a", b"1"), (b"b", b"2"), (b"c", b"3")]).unwrap();
     let step = || {
-        let (mut scrub, mut walk) = (Scrub::load(folder.path()), Walk::On);
+        let mut scrub = Scrub::load(folder.path());
+        let mut walk = Walk::On;
         let read = store.read(&mut |rows| walk = scrub.step(rows, 1));
         scrub.save(folder.path()).unwrap();
         read.ok().map(|()| walk)
@@ -30,7 +31,8 @@ fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {
 fn the_scrub_finds_a_damaged_row_that_nobody_reads_and_its_mutants_do_not() {
     let finds_damage = |step: fn(&mut Scrub, &dyn Rows) -> Walk| {
         let folder = tempfile::tempdir().unwrap();
-        let (store, mut scrub) = (lmdb(folder.path()), Scrub::default());
+        let store = lmdb(folder.path());
+        let mut scrub = Scrub::default();
         store.put(Table::Users, &[(b"a", b"1"), (b"b", b"2"), (b"c", b"3")]).unwrap();
         store.put_raw(Table::SettingsBySubject, b"z", b"no checksum");
         for _ in 0..10 {
@@ -47,7 +49,8 @@ fn the_scrub_finds_a_damaged_row_that_nobody_reads_and_its_mutants_do_not() {
 fn a_store_that_is_set_aside_commits_nothing_and_yields_its_log() {
     for journal in super::JOURNALS {
         let folder = tempfile::tempdir().unwrap();
-        let (store, data) = (with_journal(folder.path(), journal), DataFolder(folder.path().to_owned()));
+        let store = with_journal(folder.path(), journal);
+        let data = DataFolder(folder.path().to_owned());
         let epoch = store.take_epoch(&writer("W1", 1)).unwrap().epoch;
         store.commit(epoch, Wall(1), [begin(1), requests()].concat()).unwrap();
         let log: BTreeSet<_> = store.all(Table::Log).into_iter().map(|(_, entry)| entry).collect();

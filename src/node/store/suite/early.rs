@@ -103,7 +103,8 @@ fn an_interrupted_migration_starts_again() {
 fn a_store_that_is_not_migrated_is_left_unchanged() {
     let rows = fixture("early-disk").1;
     let post = rows.iter().position(|row| row.0 == Table::Posts).unwrap();
-    let (mut damaged, mut incomplete) = (rows.clone(), rows.clone());
+    let mut damaged = rows.clone();
+    let mut incomplete = rows.clone();
     damaged[post].2[0] ^= 1;
     incomplete.remove(post);
     let other = StoreIdentity { cluster: "other".into(), ..identity() };

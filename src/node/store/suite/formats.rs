@@ -69,7 +69,8 @@ fn foreign() -> EntryBatch {
         Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(UserId::of(&key(1))), value: Value::On }),
     ];
     let entries = ops.into_iter().zip(1..).map(|(op, seq)| {
-        let (id, hlc) = (EntryId { origin, seq: Seq(seq) }, Hlc::at(Wall(5_000_000 + seq)));
+        let id = EntryId { origin, seq: Seq(seq) };
+        let hlc = Hlc::at(Wall(5_000_000 + seq));
         let request = format!("there-{seq}").parse().unwrap();
         Entry { id, hlc, user: UserId::of(&key(3)), request, after: VersionVector::new(), payload: op }.encode()
     });
@@ -152,7 +153,8 @@ fn to_text(shown: &[String], dump: &Dump) -> String {
 }
 
 pub(super) fn from_text(text: &str) -> (Vec<String>, Dump) {
-    let (mut shown, mut dump) = (Vec::new(), Dump::new());
+    let mut shown = Vec::new();
+    let mut dump = Dump::new();
     for line in text.lines() {
         if let Some(line) = line.strip_prefix("# ") {
             shown.push(line.to_owned());
@@ -175,7 +177,8 @@ fn plain_rows_are_written_byte_for_byte() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path());
     fill(&store);
-    let (shown, dump) = (shown(&store), store.all_raw());
+    let shown = shown(&store);
+    let dump = store.all_raw();
     let written = to_text(&shown, &dump);
     let recorded = std::fs::read_to_string(path(FORMAT)).unwrap_or_default();
     assert!(
@@ -220,7 +223,8 @@ fn packed_rows_are_written_byte_for_byte() {
 /// The recorded store of a format with blocks.
 fn recorded(folder: &Path, format: u32) -> LmdbStore {
     let row = |line: &str| {
-        let (words, bytes) = (Vec::from_iter(line.split(' ')), |word: &str| HEXLOWER.decode(word.as_bytes()).unwrap());
+        let words = Vec::from_iter(line.split(' '));
+        let bytes = |word: &str| HEXLOWER.decode(word.as_bytes()).unwrap();
         (words[0].parse().unwrap(), bytes(words[1]), bytes(words[2]))
     };
     let store = open(folder);

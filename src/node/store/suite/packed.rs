@@ -100,7 +100,8 @@ proptest! {
 fn lists_that_grow_at_their_ends_fill_their_blocks() {
     let folder = tempfile::tempdir().unwrap();
     let store = packing(folder.path(), 256);
-    let (lists, items) = (8_u8, 4_000_u32);
+    let lists = 8_u8;
+    let items = 4_000_u32;
     for batch in 0..items / 100 {
         let keys = (0..lists).flat_map(|list| {
             (batch * 100..(batch + 1) * 100).map(move |item| [&[list; 17][..], &item.to_be_bytes(), &[7; 40]].concat())
@@ -131,7 +132,8 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
         merged.retain(|(table, ..)| table.merged());
         (shown(store), merged, store.verify().unwrap())
     };
-    let (before, posts) = (state(&store), store.all(Table::Posts).len() as u64);
+    let before = state(&store);
+    let posts = store.all(Table::Posts).len() as u64;
     assert!(posts > 500);
     assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
 
@@ -173,7 +175,8 @@ fn damage_stays_with_its_group_or_block_and_stops_no_write() {
         block.2[at] ^= 1;
         store.load_databases(&[block]);
         let is_damaged = |number: &u16| {
-            let (key, mut value) = (number.to_be_bytes(), None);
+            let key = number.to_be_bytes();
+            let mut value = None;
             let outcome = store.read(&mut |rows| value = rows.get(Table::Posts, &key));
             assert_eq!(value, outcome.is_ok().then(|| noise(&key, 500)));
             matches!(outcome, Err(StoreError::Damaged(_)))
@@ -194,7 +197,8 @@ fn a_damaged_key_of_a_block_hides_no_other_block() {
         put_numbers(&store, 0..3_000);
         let blocks = Vec::from_iter(store.dump_databases().into_iter().map(|row| row.1).filter(|key| key[0] >= 128));
         drop(store);
-        let (path, node) = (folder.path().join("store/data.mdb"), [&3_u16.to_ne_bytes()[..], &blocks[2]].concat());
+        let path = folder.path().join("store/data.mdb");
+        let node = [&3_u16.to_ne_bytes()[..], &blocks[2]].concat();
         let mut file = std::fs::read(&path).unwrap();
         let start = file.windows(node.len()).position(|bytes| bytes == node).unwrap();
         file[start + 2 + at] += change;
@@ -328,7 +332,8 @@ fn packed_rows_are_carved_out_of_the_file() {
 #[test]
 fn records_stay_plain_for_longer_than_posts() {
     let folder = tempfile::tempdir().unwrap();
-    let (store, tables) = (packing(folder.path(), 1), [Table::Posts, Table::Settings]);
+    let store = packing(folder.path(), 1);
+    let tables = [Table::Posts, Table::Settings];
     for (count, plain) in [(64, [0, 64]), (65_u8, [0, 0])] {
         let written = store.write(|rows| {
             (0..count).for_each(|key| tables.iter().for_each(|table| rows.put(*table, &[key], b"row")));

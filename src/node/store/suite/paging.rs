@@ -57,7 +57,9 @@ fn the_kernel_does_not_read_ahead_in_the_map() {
 fn a_long_walk_requests_the_pages_ahead_of_it() {
     for (plain_rows, is_ascending) in [(PACKED, true), (PACKED, false), (PLAIN, true)] {
         let Some((store, _folder)) = cold(plain_rows, 0) else { return };
-        let (before, mut left, end) = (store.cached_pages().len(), 1_800, ROWS.to_be_bytes());
+        let before = store.cached_pages().len();
+        let mut left = 1_800;
+        let end = ROWS.to_be_bytes();
         let visit = &mut |_: &[u8], _: &[u8]| {
             left -= 1;
             if left == 0 { Walk::Stop } else { Walk::On }
@@ -105,7 +107,8 @@ fn the_first_scan_loads_a_store_that_fits_in_memory() {
 #[test]
 fn a_commit_can_request_its_blocks_before_it_reads_them() {
     let Some((store, _folder)) = cold(PACKED, 0) else { return };
-    let (before, keys) = (store.cached_pages().len(), Vec::from_iter((1_000..5_000).step_by(40).map(u16::to_be_bytes)));
+    let before = store.cached_pages().len();
+    let keys = Vec::from_iter((1_000..5_000).step_by(40).map(u16::to_be_bytes));
     store.fetch_blocks(keys.iter().map(|key| (Table::Posts, &key[..])));
     wait_until("the blocks were not requested", || store.cached_pages().len() >= before + keys.len());
     assert!(store.cached_pages().len() < before + keys.len() + 20);

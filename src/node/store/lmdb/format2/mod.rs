@@ -73,7 +73,8 @@ impl OldBlocks {
     ) -> heed::Result<usize> {
         let Some((key, block)) = self.at_or_after(txn, &self.block_key(key))? else { return Ok(0) };
         let rows = (0..block.len()).map(|index| block.row(index).map(|(key, stored)| (key.to_vec(), stored.to_vec())));
-        let (key, rows) = (key.to_vec(), rows.collect::<Result<Vec<_>, _>>()?);
+        let key = key.to_vec();
+        let rows = rows.collect::<Result<Vec<_>, _>>()?;
         // A damaged key could replace another row.
         let is_sorted = rows.is_sorted_by(|one, next| one.0 < next.0) && rows[rows.len() - 1].0 == key[1..];
         if !is_sorted || rows.iter().any(|(key, _)| !(1..=KEY_BYTES_MAX).contains(&key.len())) {

@@ -29,7 +29,8 @@ impl Slot<'_> {
 pub(super) fn encode(table: Table, slots: &[Slot<'_>]) -> Vec<u8> {
     let add = |bytes, slot: &Slot<'_>| convert::append(bytes, &(slot.group.len(), serde_bytes::Bytes::new(slot.bound)));
     let directory = slots.iter().fold(Vec::with_capacity(256), add);
-    let (sum, length) = (checksum(table, &directory), directory.len().to_le_bytes());
+    let sum = checksum(table, &directory);
+    let length = directory.len().to_le_bytes();
     Vec::from_iter([&sum, &length[..2], &directory].into_iter().chain(slots.iter().map(|slot| slot.group))).concat()
 }
 

@@ -27,10 +27,13 @@ const HASH_BITS: u32 = 11;
 
 /// Appends the compressed form of a text.
 pub(super) fn compress(text: &[u8], out: &mut Vec<u8>) {
-    let (end, text) = (RUN + text.len(), [&[0; RUN], text, &[0; RUN]].concat());
+    let end = RUN + text.len();
+    let text = [&[0; RUN], text, &[0; RUN]].concat();
     // The last position of each hash of four bytes, modulo 2^16.
     let mut seen = [0_u16; 1 << HASH_BITS];
-    let (mut at, mut written, mut distances) = (RUN, RUN, [RUN; 2]);
+    let mut at = RUN;
+    let mut written = RUN;
+    let mut distances = [RUN; 2];
     while at < end {
         let next = word(&text, at);
         let slot = &mut seen[((next << 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - HASH_BITS)) as usize];
@@ -123,10 +126,14 @@ fn digits(bits: u64) -> [u8; 8] {
 /// Decompresses a text of a known length. Any [`RUN`] bytes must follow the input, and as many precede the result.
 pub(super) fn decompress(mut input: &[u8], length: usize) -> Option<Vec<u8>> {
     let end = RUN + length.min(input.len() * RUN);
-    let (mut text, mut at, mut distances) = (vec![0; end + RUN], RUN, [RUN; 2]);
+    let mut text = vec![0; end + RUN];
+    let mut at = RUN;
+    let mut distances = [RUN; 2];
     while at < end {
         let (head, rest) = input.split_first()?;
-        let (kind, count, mut run) = (head >> 5, usize::from(head & 31) + 1, *rest.first_chunk::<RUN>()?);
+        let kind = head >> 5;
+        let count = usize::from(head & 31) + 1;
+        let mut run = *rest.first_chunk::<RUN>()?;
         let used = match kind {
             BYTES => count,
             DIGITS => {
@@ -142,7 +149,8 @@ pub(super) fn decompress(mut input: &[u8], length: usize) -> Option<Vec<u8>> {
             }
         };
         *text.get_mut(at..)?.first_chunk_mut()? = run;
-        (input, at) = (&rest[used..], at + count);
+        input = &rest[used..];
+        at += count;
     }
     text.truncate(end);
     (at - RUN == length && input.len() == RUN).then_some(text)
@@ -166,19 +174,20 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn any_text_is_restored(
-            parts in vec(prop_oneof![vec(any::<u8>(), 0..50), vec(0..2_u8, 0..90), "[0-9a-w]{0,70}".prop_map(Vec::from)], 9),
-            order in prop_oneof![20 => vec(0..9_usize, 0..60), 1 => vec(0..9_usize, 4_000)],
-        ) {
-            let (text, mut compressed) = (Vec::from_iter(order.iter().flat_map(|at| parts[*at].clone())), Vec::new());
-            compress(&text, &mut compressed);
-            assert_eq!(restored(&compressed, text.len()), Some(text));
-        }
+            #[test]
+            fn any_text_is_restored(
+                parts in vec(prop_oneof![vec(any::<u8>(), 0..50), vec(0..2_u8, 0..90), "[0-9a-w]{0,70}".prop_map(Vec::from)], 9),
+                order in prop_oneof![20 => vec(0..9_usize, 0..60), 1 => vec(0..9_usize, 4_000)],
+            ) {
+                let text = Vec::from_iter(order.iter().flat_map(|at| parts[*at].clone()));
+    let mut compressed = Vec::new();
+                compress(&text, &mut compressed);
+                assert_eq!(restored(&compressed, text.len()), Some(text));
+            }
 
-        #[test]
-        fn garbage_gives_the_stated_length_or_nothing(bytes in vec(any::<u8>(), 0..20), length in 0..200_usize) {
-            assert!(restored(&bytes, length).is_none_or(|text| text.len() == length));
+            #[test]
+            fn garbage_gives_the_stated_length_or_nothing(bytes in vec(any::<u8>(), 0..20), length in 0..200_usize) {
+                assert!(restored(&bytes, length).is_none_or(|text| text.len() == length));
+            }
         }
-    }
 }

@@ -51,7 +51,8 @@ impl Group {
         let (_, rest) = bytes.split_first_chunk().filter(|(sum, rest)| **sum == checksum(table, rest))?;
         let (length, compressed) = rest.split_first_chunk()?;
         let text = codec::decompress(&[compressed, &[0; RUN]].concat(), to_usize(u32::from_le_bytes(*length)))?;
-        let (mut rows, mut at) = (Vec::with_capacity(24), RUN);
+        let mut rows = Vec::with_capacity(24);
+        let mut at = RUN;
         while at != text.len() {
             let [value_bytes @ .., low, high] = *text.get(at..)?.first_chunk::<ROW_HEAD_BYTES>()?;
             let key = at + ROW_HEAD_BYTES;

@@ -64,8 +64,10 @@ impl Packed {
         order: Ordering,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> heed::Result<Walk> {
-        let (first, last) = (Point::At(from), if to.is_empty() { Point::End } else { Point::Below(to) });
-        let (mut slots, mut ahead) = (Vec::new(), ReadAhead::new(lookups.pager, to, order));
+        let first = Point::At(from);
+        let last = if to.is_empty() { Point::End } else { Point::Below(to) };
+        let mut slots = Vec::new();
+        let mut ahead = ReadAhead::new(lookups.pager, to, order);
         let start = if order.is_lt() { first } else { last };
         let mut span = self.span(txn, lookups, start, &mut slots)?;
         while !in_order(span.group.range(from, to), order).any(|(key, value)| visit(key, value) == Walk::Stop) {
@@ -96,7 +98,8 @@ impl Packed {
         to: &[u8],
         order: Ordering,
     ) -> heed::Result<Box<dyn Iterator<Item = heed::Result<Stored<'t>>> + 't>> {
-        let (own, start) = (self.key(bound), self.key(from));
+        let own = self.key(bound);
+        let start = self.key(from);
         let end = if to.is_empty() { vec![self.prefix() + 1] } else { self.key(to) };
         Ok(match order.is_lt() {
             true => Box::new(self.db.range(txn, &(Bound::Excluded(&own[..]), Bound::Excluded(&end[..])))?),

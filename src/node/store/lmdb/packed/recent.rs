@@ -64,14 +64,16 @@ pub(crate) struct Recent(RefCell<[Vec<Ranked>; Table::ALL.len()]>);
 
 impl Recent {
     pub(super) fn find(&self, table: Table, point: Point<'_>) -> Option<Arc<Span>> {
-        let (spans, rank) = (&mut self.0.borrow_mut()[table as usize], point.rank());
+        let spans = &mut self.0.borrow_mut()[table as usize];
+        let rank = point.rank();
         let at = spans.iter().position(|(start, end, span)| (*start..=*end).contains(&rank) && span.contains(point))?;
         spans[..=at].rotate_right(1);
         Some(Arc::clone(&spans[0].2))
     }
 
     pub(super) fn keep(&self, table: Table, span: Span) -> Arc<Span> {
-        let (spans, span) = (&mut self.0.borrow_mut()[table as usize], Arc::new(span));
+        let spans = &mut self.0.borrow_mut()[table as usize];
+        let span = Arc::new(span);
         let end = span.end.as_deref().map_or(Point::End, Point::At);
         spans.truncate(GROUPS_MAX - 1);
         spans.insert(0, (Point::At(&span.start).rank(), end.rank(), Arc::clone(&span)));

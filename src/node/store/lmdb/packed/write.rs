@@ -35,7 +35,8 @@ impl Packed {
     pub(crate) fn apply<'c>(self, txn: &mut RwTxn<'_>, mut changes: &[Change<'c>]) -> heed::Result<Applied<'c>> {
         let mut applied = Applied::default();
         while let Some((first, _)) = changes.first() {
-            let (old, next) = (self.block_of(txn, first)?, self.after(txn, &self.key(first))?);
+            let old = self.block_of(txn, first)?;
+            let next = self.after(txn, &self.key(first))?;
             let own = take_below(&mut changes, next.map(|(key, _)| &key[1..]));
             let parts = match old.map(|old| self.slots(old)) {
                 None => self.regroup(&[], std::iter::empty(), own, &mut applied),
@@ -82,7 +83,8 @@ impl Packed {
         changes: &[Change<'r>],
         applied: &mut Applied<'_>,
     ) -> Vec<Part<'static>> {
-        let (mut old, mut rows) = (old.peekable(), Vec::with_capacity(32));
+        let mut old = old.peekable();
+        let mut rows = Vec::with_capacity(32);
         for &(key, value) in changes {
             rows.extend(std::iter::from_fn(|| old.next_if(|row| row.0 < key)));
             applied.added += i64::from(value.is_some()) - i64::from(old.next_if(|row| row.0 == key).is_some());
@@ -123,7 +125,8 @@ impl Packed {
             if next.is_none() { split(&slots, SPACE, Slot::bytes) } else { split_evenly(&slots, SPACE, Slot::bytes) };
         let mut changes = Vec::new();
         for run in runs {
-            let (key, bytes) = (self.key(run[0].bound), block::encode(self.table, run));
+            let key = self.key(run[0].bound);
+            let bytes = block::encode(self.table, run);
             if replaced.extract_if(.., |old| old.0 == key).next().is_none_or(|old| old.1 != bytes) {
                 changes.push((key, Some(bytes)));
             }
