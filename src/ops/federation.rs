@@ -63,7 +63,9 @@ impl Status {
     pub async fn read(layers: &Layers, client: &Client) -> Result<Self, Error> {
         let settings = layers.resolve("").map_err(SettingError::from)?.settings;
         let pinned_url = pinned_url(client).await?;
-        let (mut is_federating, mut outbox, mut delayed) = (false, 0, 0);
+        let mut is_federating = false;
+        let mut outbox = 0;
+        let mut delayed = 0;
         // A cluster without a pinned URL may be too old for these queries.
         if pinned_url.is_some() {
             is_federating =
@@ -88,10 +90,12 @@ async fn count(
     client: &Client,
     query: fn(Option<UserId>) -> reads::Read<reads::federation::Queue>,
 ) -> Result<usize, Error> {
-    let (mut count, mut after) = (0, None);
+    let mut count = 0;
+    let mut after = None;
     loop {
         let page: Page<(UserId, Outgoing)> = client.read(query(after)).await?;
-        (count, after) = (count + page.items.len(), page.next);
+        count += page.items.len();
+        after = page.next;
         if after.is_none() {
             return Ok(count);
         }
@@ -180,8 +184,8 @@ impl Rules {
             return Err(Error::invalid(problem));
         }
         let skipped = list.skipped.into_iter().map(|row| (row.domain, row.reason.to_string())).collect();
-        let (mut imported, mut changes) =
-            (Imported { skipped, ignored_columns: list.ignored_columns, ..Imported::default() }, Vec::new());
+        let mut imported = Imported { skipped, ignored_columns: list.ignored_columns, ..Imported::default() };
+        let mut changes = Vec::new();
         let blocks: BTreeMap<&String, &DomainBlock> = list.blocks.iter().map(|block| (&block.domain, block)).collect();
         for (domain, block) in blocks {
             let before = self.by_domain.get(domain);
@@ -211,7 +215,8 @@ impl Rules {
     }
 
     fn check_capacity(&self, added: usize) -> Result<(), Error> {
-        let (count, max) = (self.by_domain.len() + added, limits::DOMAIN_RULES_MAX);
+        let count = self.by_domain.len() + added;
+        let max = limits::DOMAIN_RULES_MAX;
         if added > 0 && count > max {
             return Err(Error::invalid(format!(
                 "this would make {count} rules, and the limit is {max}: nothing was changed"

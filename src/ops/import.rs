@@ -104,8 +104,11 @@ impl Importer<'_> {
     }
 
     async fn import(&self, mut lines: LocalBoxStream<'_, (u64, String)>) -> Result<Summary, Error> {
-        let (mut summary, mut in_flight, mut known) = (Summary::default(), VecDeque::new(), Known::default());
-        let (mut is_input_open, mut next) = (true, None::<(u64, Claims, Request)>);
+        let mut summary = Summary::default();
+        let mut in_flight = VecDeque::new();
+        let mut known = Known::default();
+        let mut is_input_open = true;
+        let mut next = None::<(u64, Claims, Request)>;
         let mut claimed = Claimed::default();
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
         let mut accepted = 1;
@@ -163,7 +166,8 @@ impl Importer<'_> {
             request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_audience.is_some())
             && !self.client.supports(capability::CALENDAR).await?
         {
-            (dated.post_created, dated.post_audience) = (None, None);
+            dated.post_created = None;
+            dated.post_audience = None;
         }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {

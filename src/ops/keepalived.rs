@@ -68,7 +68,8 @@ fn addresses(topology: &Topology, settings: &Settings, host: HostId) -> io::Resu
 
 /// Checks that `host`, which must be this machine, can hold the floating address.
 pub(crate) fn check(topology: &Topology, settings: &Settings, host: HostId) -> io::Result<()> {
-    let (Addresses { floating, own, .. }, interfaces) = (addresses(topology, settings, host)?, interfaces()?);
+    let Addresses { floating, own, .. } = addresses(topology, settings, host)?;
+    let interfaces = interfaces()?;
     // The command may be set later.
     if settings.failover.is_some() || interfaces.iter().any(|one| one.address == own && one.is_routed()) {
         return Ok(());
@@ -81,7 +82,8 @@ pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> 
     if settings.failover.is_some() {
         return Err(io::Error::other("failover.command moves the floating address, so keepalived is not needed"));
     }
-    let (Addresses { floating, own, gateway }, interfaces) = (addresses(topology, settings, host)?, interfaces()?);
+    let Addresses { floating, own, gateway } = addresses(topology, settings, host)?;
+    let interfaces = interfaces()?;
     let interface = choose(&interfaces, own, floating).map_err(io::Error::other)?;
     // Port 80 answers before there is a certificate, and costs no TLS handshake.
     let (scheme, port) = match &settings.acme {
@@ -95,7 +97,8 @@ pub fn configuration(topology: &Topology, settings: &Settings, host: HostId) -> 
 
 /// The lines that tell the operator how to use the configuration at `path`. Empty without a floating address.
 pub fn next_steps(file: &TopologyFile, path: &Path) -> Vec<String> {
-    let (topology, settings) = (&file.topology, &file.settings);
+    let topology = &file.topology;
+    let settings = &file.settings;
     let Some(floating) = settings.floating_address else { return Vec::new() };
     let mut lines = Vec::new();
     if !["/usr/sbin/keepalived", "/usr/bin/curl"].iter().all(|program| Path::new(program).exists()) {
@@ -170,9 +173,12 @@ impl Interface {
 }
 
 fn render(host: HostId, floating: IpAddr, interface: &str, readiness_url: &str, program: &Path) -> String {
-    let (veto, program) = (veto_file(host, floating), program.display());
+    let veto = veto_file(host, floating);
+    let program = program.display();
     let fifo = veto.with_extension("fifo");
-    let (veto, fifo, router_id) = (veto.display(), fifo.display(), packets::router_id(floating));
+    let veto = veto.display();
+    let fifo = fifo.display();
+    let router_id = packets::router_id(floating);
     let checks = render_checks(readiness_url);
     format!(
         r#"# Written by Gaggle. It stays valid when hosts are added or removed.

@@ -57,7 +57,8 @@ impl MediaFolder {
 
     /// Fetches a file unless the folder has it. Returns `false` if no reachable host has it.
     pub async fn save(&self, file: &FileRef) -> Result<bool, Error> {
-        let (content, failed) = (Content::from(file), |error: io::Error| self.error(error));
+        let content = Content::from(file);
+        let failed = |error: io::Error| self.error(error);
         DirBuilder::new().recursive(true).mode(0o700).create(&self.path).map_err(failed)?;
         if self.open(content).map_err(failed)?.is_some_and(|(_, is_intact)| is_intact) {
             return Ok(true);

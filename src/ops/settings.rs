@@ -85,7 +85,8 @@ impl<'a> Proposal<'a> {
             Encryption::new(recipient.value.as_deref())?;
         }
         let resolve = |layers: &Layers| layers.resolve("").map_err(SettingError::from);
-        let (before, after) = (resolve(&current)?, resolve(&layers)?);
+        let before = resolve(&current)?;
+        let after = resolve(&layers)?;
         let has_command = settings.iter().any(|setting| setting.key == "failover.command" && setting.value.is_some());
         if has_command && after.settings.floating_address.is_none() {
             return Err(Error::invalid("failover.command has no address to move")
@@ -96,7 +97,8 @@ impl<'a> Proposal<'a> {
 
     /// What the change would delete or break. The operator must confirm each.
     pub async fn warnings(&self) -> Result<Vec<String>, Error> {
-        let (before, after) = (&self.before, &self.after);
+        let before = &self.before;
+        let after = &self.after;
         let losses = Loss::of((&before.topology, &before.settings), (&after.topology, &after.settings), || {
             self.measure(store_bytes)
         });
@@ -188,7 +190,8 @@ impl<'a> Proposal<'a> {
 
     async fn deleted_backups(&self) -> Option<String> {
         let (before, after) = self.before.settings.backup.as_ref().zip(self.after.settings.backup.as_ref())?;
-        let (to, base) = (before.to.clone(), self.file.base());
+        let to = before.to.clone();
+        let base = self.file.base();
         let listed = spawn_blocking(move || backups::list(&Destination::open(&to, &base)?)).await;
         // A destination that cannot be listed may have as many as the old limit allows.
         let stored = listed.ok().and_then(Result::ok).map_or(before.keep, |all| all.len().min(before.keep));
@@ -219,7 +222,8 @@ impl<'a> Proposal<'a> {
         let is_changed = self.settings.iter().any(|one| matches!(&*one.key, "backup.to" | "backup.s3_credentials"));
         let target = self.after.settings.backup.clone().filter(|_| is_changed).map(|backup| backup.to);
         let Some(BackupTarget::Bucket(mut bucket)) = target else { return Ok(None) };
-        let (_draft, base) = (self.draft_credentials("backup.s3_credentials", &mut bucket)?, self.file.base());
+        let _draft = self.draft_credentials("backup.s3_credentials", &mut bucket)?;
+        let base = self.file.base();
         let probed = spawn_blocking(move || Destination::open(&BackupTarget::Bucket(bucket), &base)?.probe()).await;
         let error = probed.map_err(Error::failed)?.err();
         Ok(error.map(|error| {

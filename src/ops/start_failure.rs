@@ -32,7 +32,8 @@ impl TopologyFile {
 
     /// The recorded failure, in the form of an alarm.
     pub fn start_failure(&self) -> Option<String> {
-        let (host, reason) = (self.settings.this_host?, fs::read_to_string(self.start_failure_path()).ok()?);
+        let host = self.settings.this_host?;
+        let reason = fs::read_to_string(self.start_failure_path()).ok()?;
         Some(format!("the last start of {host} failed: {reason}"))
     }
 }

@@ -97,7 +97,8 @@ impl Cluster {
             .tempdir()
             .map_err(failed)?;
         let (ports, addrs) = free_ports(model.processes().count())?;
-        let (mut gateway_ports, mut gateways) = (Vec::new(), Vec::new());
+        let mut gateway_ports = Vec::new();
+        let mut gateways = Vec::new();
         if purpose == Purpose::Demo {
             DemoFolder::create(folder.path()).map_err(failed)?;
             let (_reserved, addrs) = free_ports(model.processes().filter(|process| process.http.is_some()).count())?;
@@ -111,7 +112,8 @@ impl Cluster {
         let topology = file.topology.clone();
         let options = UpOptions { topology_path: path, topology, hosts: Vec::new(), log: None };
         let (supervisor, events) = Supervisor::start(options).map_err(failed)?;
-        let (ready, started) = (BTreeMap::new(), BTreeMap::new());
+        let ready = BTreeMap::new();
+        let started = BTreeMap::new();
         Ok(Self {
             supervisor,
             events,
@@ -242,7 +244,8 @@ impl Cluster {
 
 /// Finds free ports. Returns the listeners that reserve them, and their addresses.
 fn free_ports(count: usize) -> Result<(Vec<TcpListener>, Vec<SocketAddr>), Error> {
-    let (mut reserved, mut addrs) = (Vec::new(), Vec::new());
+    let mut reserved = Vec::new();
+    let mut addrs = Vec::new();
     for port in PORTS {
         if addrs.len() == count {
             return Ok((reserved, addrs));
@@ -268,12 +271,14 @@ fn topology_text(model: &Topology, purpose: Purpose, addrs: &[SocketAddr], gatew
     if purpose == Purpose::Demo {
         text += "[alerts]\nafter = \"10s\"\n";
     }
-    let (mut addrs, mut gateways) = (addrs.iter(), gateways.iter());
+    let mut addrs = addrs.iter();
+    let mut gateways = gateways.iter();
     for host in &model.hosts {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "[[host]]\nname = \"{}\"", host.id);
         for (process, addr) in host.processes.iter().zip(&mut addrs) {
-            let (id, role) = (process.id, process.role);
+            let id = process.id;
+            let role = process.role;
             let _ = writeln!(text, "[[host.process]]\nid = \"{id}\"\nrole = \"{role}\"\naddr = \"{addr}\"");
             text.extend(process.http.and_then(|_| gateways.next()).map(|addr| format!("http = \"{addr}\"\n")));
         }

@@ -76,7 +76,8 @@ enum Saved {
 impl Job {
     /// `founder` distinguishes clusters with the same name. Returns `None` while another process has the host's job.
     pub fn try_new(file: &TopologyFile, host: HostId, founder: UserId) -> Result<Option<Self>, Error> {
-        let (config, folder) = (file.backup()?, file.place(host).folder());
+        let config = file.backup()?;
+        let folder = file.place(host).folder();
         let failed = |error: io::Error| {
             Error::failed(format!("{}: {error}", folder.display()))
                 .hint("run this command on the host's machine, as the user that runs its processes")
@@ -113,8 +114,10 @@ impl Job {
     /// It fails if this process could not write the next one. The current one proves nothing about that, because an operator
     /// may have made it outside the service's sandbox.
     pub fn is_due(&self, coverage: &Coverage) -> Result<bool, Error> {
-        let (place, mut backups) = (self.file.place(self.host), self.series().backups()?);
-        let (unknown, last) = (history::compare(&place, &backups, coverage)?.unknown, last_seconds(&place.folder()));
+        let place = self.file.place(self.host);
+        let mut backups = self.series().backups()?;
+        let unknown = history::compare(&place, &backups, coverage)?.unknown;
+        let last = last_seconds(&place.folder());
         // A backup in this host's name that it has not made is that of a copy, and may lack the last days.
         backups.retain(|Backup { id, .. }| {
             !unknown.contains(&id.to_string()) && (id.host != self.host || id.seconds <= last)
@@ -130,23 +133,28 @@ impl Job {
     }
 
     fn note_last(&self, seconds: u64) -> Result<(), Error> {
-        let (draft, path) = (self.scratch.path().join(LAST), self.file.place(self.host).folder().join(LAST));
+        let draft = self.scratch.path().join(LAST);
+        let path = self.file.place(self.host).folder().join(LAST);
         fs::write(&draft, seconds.to_string()).and_then(|()| fs::rename(&draft, path)).map_err(local_error)
     }
 
     /// Makes a backup, and then prunes.
     pub fn run(self, coverage: &Coverage, cancel: &CancellationToken) -> Result<Created, Error> {
         let number = self.series().files()?.keys().next_back().map_or(1, |id| id.number.saturating_add(1));
-        let (place, made, mut inventory) = (self.file.place(self.host), disk::now(), settings_of(&self.file)?);
+        let place = self.file.place(self.host);
+        let made = disk::now();
+        let mut inventory = settings_of(&self.file)?;
         let id = BackupId { number, seconds: made.0 / 1_000_000, host: self.host };
         let open = || RowsSource::open(&place, self.file.settings.bucket.as_ref(), self.scratch.path());
         // The comparison with earlier backups opens the store too, which a process can do only once at a time.
         let position = open()?.position(None)?;
-        let (head, host) = (self.describe(position, coverage)?, open()?);
+        let head = self.describe(position, coverage)?;
+        let host = open()?;
         if !self.is_suspect() {
             prune::abandoned(self.series(), id)?;
         }
-        let (key, bytes_max) = (id.key(&self.series, ROWS), host.store_bytes() * EXPANSION_MAX);
+        let key = id.key(&self.series, ROWS);
+        let bytes_max = host.store_bytes() * EXPANSION_MAX;
         let (rows, RowsBackup { summary, position, needed, source }) =
             self.destination.write(&key, bytes_max, |out| {
                 let sealed = self.encryption.seal_into(out, |out| host.write(made, out, cancel));
@@ -195,7 +203,8 @@ impl Job {
 
     /// The part of the manifest that says which writes the rows have. Fails if they must not become the newest backup.
     fn describe(&self, position: Position, coverage: &Coverage) -> Result<Manifest, Error> {
-        let (place, backups) = (self.file.place(self.host), self.series().backups()?);
+        let place = self.file.place(self.host);
+        let backups = self.series().backups()?;
         let manifest = Manifest {
             format: FORMAT,
             cluster: self.file.topology.cluster.clone(),
@@ -206,7 +215,8 @@ impl Job {
             ..Manifest::default()
         };
         let Some(better) = plan::much_better(&backups, &manifest) else { return Ok(manifest) };
-        let (host, unreached) = (self.host, coverage::list(&manifest.unreached_hosts));
+        let host = self.host;
+        let unreached = coverage::list(&manifest.unreached_hosts);
         Err(Error::failed(format!("{host} lacks most writes of the backup {better}, and cannot reach {unreached}"))
             .hint("start the other hosts; if their data is lost, restore that backup"))
     }
@@ -219,7 +229,8 @@ impl Job {
         source: MediaSource,
         cancel: &CancellationToken,
     ) -> Result<BTreeMap<String, Saved>, Error> {
-        let (stored, source) = (self.series().media()?, Mutex::new(source));
+        let stored = self.series().media()?;
+        let source = Mutex::new(source);
         let bytes = media.values().map(|content| content.bytes).sum();
         let save = |name: &String, content: Content| -> Result<Saved, Error> {
             let key = |copy: &Checksum| format::media_key(&self.series, name, copy);
@@ -244,7 +255,8 @@ impl Job {
 
     /// A host with a wrong clock may have taken this backup for an abandoned one.
     fn check_whole(&self, id: BackupId, media: &BTreeMap<String, Content>) -> Result<(), Error> {
-        let (stored, files) = (self.series().media()?, self.series().files()?.remove(&id).unwrap_or_default());
+        let stored = self.series().media()?;
+        let files = self.series().files()?.remove(&id).unwrap_or_default();
         let is_whole = media.keys().all(|name| stored.contains_key(name))
             && [INDEX, ROWS, INVENTORY].iter().all(|extension| files.contains(*extension));
         if is_whole {
@@ -260,8 +272,11 @@ impl Job {
 
     /// Deletes the backups beyond `keep` and their media files, unless the store is suspect. Returns their number.
     fn prune(&self, new: &Backup, coverage: &Coverage, cancel: &CancellationToken) -> Result<usize, Error> {
-        let (series, place, id) = (self.series(), self.file.place(self.host), new.id);
-        let (mut backups, marker) = (series.backups()?, id.key(&self.series, PRUNING));
+        let series = self.series();
+        let place = self.file.place(self.host);
+        let id = new.id;
+        let mut backups = series.backups()?;
+        let marker = id.key(&self.series, PRUNING);
         let undecided = history::compare(&place, &backups, coverage)?.undecided;
         if self.is_suspect() {
             return Ok(0);
@@ -290,7 +305,8 @@ impl Job {
     }
 
     fn seal(&self, file: File) -> Result<File, Error> {
-        let (folder, bytes) = (self.scratch.path(), file.metadata().map_err(local_error)?.len());
+        let folder = self.scratch.path();
+        let bytes = file.metadata().map_err(local_error)?.len();
         let temporary = || check_space(folder, bytes).and_then(|()| tempfile::tempfile_in(folder));
         self.encryption.seal(file, temporary).map_err(local_error)
     }
@@ -303,7 +319,8 @@ pub(super) fn last_seconds(folder: &Path) -> u64 {
 
 /// The settings that the store may lack: the topology file, and the files that it names.
 fn settings_of(file: &TopologyFile) -> Result<Inventory, Error> {
-    let (settings, tls) = (&file.settings, file.topology.web.tls.as_ref());
+    let settings = &file.settings;
+    let tls = file.topology.web.tls.as_ref();
     let bucket = if let BackupTarget::Bucket(bucket) = &file.backup()?.to { Some(bucket) } else { None };
     let named: [(&str, Option<&PathBuf>); 6] = [
         ("web.cert", tls.map(|(cert, _)| cert)),

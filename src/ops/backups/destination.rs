@@ -75,7 +75,8 @@ impl Destination {
 
     /// Lists, writes, reads and deletes, as a backup does.
     pub(crate) fn probe(&self) -> Result<(), Error> {
-        let (key, mut file) = ("gaggle-probe", tempfile::tempfile().map_err(local_error)?);
+        let key = "gaggle-probe";
+        let mut file = tempfile::tempfile().map_err(local_error)?;
         file.write_all(b"gaggle").map_err(local_error)?;
         self.list(key)?;
         self.put(&file, |_| key.to_owned())?;

@@ -59,7 +59,8 @@ impl Source {
     /// Reads everything but the media files into the folder `scratch`. Blocks.
     pub fn fetch<'a>(&'a self, scratch: &'a Path, cancel: &CancellationToken) -> Result<Fetched<'a>, Error> {
         let backup = self.choose()?;
-        let (id, series) = (backup.id, &backup.series);
+        let id = backup.id;
+        let series = &backup.series;
         let damaged = |problem: &str| {
             Error::failed(format!("the backup {id} is damaged: {problem}"))
                 .hint(format!("use another backup: {CHOOSE}"))
@@ -128,7 +129,8 @@ impl Fetched<'_> {
         cancel: &CancellationToken,
         keep: &(dyn Fn(&Path, Content) -> Result<(), Error> + Sync),
     ) -> Result<usize, Error> {
-        let (source, series) = (self.reader.source, &self.backup.series);
+        let source = self.reader.source;
+        let series = &self.backup.series;
         let stored = Series { destination: &source.destination, name: series }.media()?;
         let intact = parallel::map(self.inventory.media.iter(), cancel, |(name, (hash, _))| {
             for copy in stored.get(name).into_iter().flatten() {
@@ -140,7 +142,9 @@ impl Fetched<'_> {
             }
             Ok(false)
         })?;
-        let (id, all, damaged) = (self.backup.id, intact.len(), intact.iter().filter(|is_intact| !**is_intact).count());
+        let id = self.backup.id;
+        let all = intact.len();
+        let damaged = intact.iter().filter(|is_intact| !**is_intact).count();
         if damaged > 0 && source.on_damaged_media == OnDamagedMedia::Fail {
             let problem =
                 format!("the backup {id} is damaged: {damaged} of its {all} media files are missing or corrupt");

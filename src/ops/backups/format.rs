@@ -124,7 +124,8 @@ impl Manifest {
 
     /// Whether it has less than half of the writes of another backup.
     pub(super) fn lacks_most_of(&self, other: &Self) -> bool {
-        let (own, other) = (&self.position.vector, &other.position.vector);
+        let own = &self.position.vector;
+        let other = &other.position.vector;
         let shared = other.iter().map(|(origin, seq)| own.get(origin).map_or(0, |own| *own.min(seq)));
         shared.map(u128::from).sum::<u128>() * 2 < other.values().copied().map(u128::from).sum()
     }
@@ -178,7 +179,8 @@ pub(super) fn media_key(series: &str, name: &str, stored: &Checksum) -> String {
 pub(super) fn parse_media_key(file: &str) -> Option<(&str, Checksum)> {
     let is_sum = |text: &&str| text.len() == SUM_DIGITS && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let mut parts = file.splitn(3, '-');
-    let (name, blake3) = (parts.next().filter(is_sum)?, parts.next().filter(is_sum)?.to_owned());
+    let name = parts.next().filter(is_sum)?;
+    let blake3 = parts.next().filter(is_sum)?.to_owned();
     Some((name, Checksum { blake3, bytes: parts.next()?.parse().ok()? }))
 }
 

@@ -85,9 +85,11 @@ fn compare_files(
     old: &Path,
     coverage: &Coverage,
 ) -> Result<(Option<String>, BTreeSet<String>), Error> {
-    let (suspicion, files) = (place.suspicion(), files_since(place, old));
+    let suspicion = place.suspicion();
+    let files = files_since(place, old);
     let positions = Vec::from_iter(files.iter().map(|(_, head)| Position::from(&head.vector)));
-    let (earlier, mut found) = (suspicion.recorded(Sign::BackupFiles).unwrap_or_default(), Finding::default());
+    let earlier = suspicion.recorded(Sign::BackupFiles).unwrap_or_default();
+    let mut found = Finding::default();
     for ((path, head), relation) in files.iter().zip(relations(place, &positions).map_err(store_error)?) {
         if relation.is_unknown(|| earlier.items.contains(&head.digest.to_string())) {
             found.items.insert(head.digest.to_string());

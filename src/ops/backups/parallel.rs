@@ -13,7 +13,9 @@ pub(super) fn map<T, R: Send>(
     cancel: &CancellationToken,
     work: impl Fn(T) -> Result<R, Error> + Sync,
 ) -> Result<Vec<R>, Error> {
-    let (items, results, failure) = (Mutex::new(items), Mutex::new(Vec::new()), OnceLock::new());
+    let items = Mutex::new(items);
+    let results = Mutex::new(Vec::new());
+    let failure = OnceLock::new();
     let next = || items.lock().unwrap_or_else(PoisonError::into_inner).next();
     let worker = || {
         while let Some(item) = next().filter(|_| failure.get().is_none() && !cancel.is_cancelled()) {

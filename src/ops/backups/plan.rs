@@ -83,7 +83,9 @@ pub(super) fn compare(
     earlier: &BTreeSet<String>,
     unreached: &BTreeSet<String>,
 ) -> Comparison {
-    let (mut found, mut newest_own, mut made) = (Comparison::default(), None::<&Manifest>, u64::MAX);
+    let mut found = Comparison::default();
+    let mut newest_own = None::<&Manifest>;
+    let mut made = u64::MAX;
     for (Backup { id, manifest, .. }, relation) in backups.iter().rev() {
         let (Some(manifest), name) = (manifest, id.to_string()) else { continue };
         // A backup is not newer than its successor, whatever its clock said.
@@ -114,7 +116,8 @@ pub(super) fn compare(
 /// An isolated or emptied host must not displace a better backup, so one stays for a while unless a kept one covers it.
 /// Only those that `new` covers count towards `keep`.
 pub(super) fn expired(backups: &[Backup], new: &Backup, keep: usize, now: u64) -> Vec<BackupId> {
-    let (mut kept, mut expired) = (Vec::<&Backup>::new(), Vec::new());
+    let mut kept = Vec::<&Backup>::new();
+    let mut expired = Vec::new();
     for backup in backups.iter().rev() {
         let is_wanted = backup.id >= new.id || kept.iter().filter(|one| covers(new, one)).count() < keep;
         let is_unique = now.saturating_sub(backup.id.seconds) < limits::BACKUP_UNCOVERED_MAX.as_secs()

@@ -54,7 +54,8 @@ fn delete(series: Series<'_>, id: BackupId, files: &BTreeSet<String>) -> Result<
 /// The keys of the media files that no backup needs, finished or not. There are none while an index is damaged.
 pub(super) fn unused_media(series: Series<'_>) -> Result<Vec<String>, Error> {
     let folder = format::media_folder(series.name);
-    let (stored, mut needed) = (series.destination.list(&folder)?, Index::new());
+    let stored = series.destination.list(&folder)?;
+    let mut needed = Index::new();
     for (id, _) in series.files()?.iter().filter(|(_, files)| files.contains(INDEX) || files.contains(MANIFEST)) {
         let bytes = series.destination.read(&id.key(series.name, INDEX), limits::BACKUP_INDEX_BYTES_MAX)?;
         let Some(index) = bytes.and_then(|bytes| format::decode::<Index>(&bytes)) else { return Ok(Vec::new()) };

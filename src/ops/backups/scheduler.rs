@@ -50,7 +50,9 @@ const COMPARE_PAUSE_MAX: Duration = Duration::from_secs(300);
 /// Starts a thread that runs the scheduler whenever backups are configured, and watches the package's timer.
 pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let Some(host) = file.topology.process(id).map(|process| process.host) else { return Ok(()) };
-    let (path, folder, mut was_on) = (file.path.clone(), file.place(host).folder(), false);
+    let path = file.path.clone();
+    let folder = file.place(host).folder();
+    let mut was_on = false;
     let suspicion = file.place(host).suspicion();
     let work = live::follow((file.topology.clone(), file.settings.clone()), move |_, settings| {
         if std::mem::replace(&mut was_on, settings.backup.is_some()) {
@@ -130,7 +132,9 @@ impl Scheduler {
     /// Compares the backups with the store at the start, without waiting for this host's turn, and again for as long as they
     /// make it suspect. Otherwise the hourly check does that.
     async fn compare(&self) -> Infallible {
-        let (status, mut is_decided, mut pause) = (LocalStatus::get(), false, POLL);
+        let status = LocalStatus::get();
+        let mut is_decided = false;
+        let mut pause = POLL;
         loop {
             if is_decided && self.suspicion.open(Sign::Backups).is_none() {
                 pause = POLL;
@@ -148,7 +152,8 @@ impl Scheduler {
     }
 
     async fn back_up(&self) -> Infallible {
-        let (status, mut failures) = (LocalStatus::get(), 0_u32);
+        let status = LocalStatus::get();
+        let mut failures = 0_u32;
         loop {
             while self.suspicion.open(Sign::NoData).is_some() {
                 sleep(POLL).await;
@@ -219,7 +224,8 @@ impl Scheduler {
 
     /// Publishes the time of the newest backup, and the alarm if that is too old.
     async fn watch(&self) -> Infallible {
-        let (status, started) = (LocalStatus::get(), now());
+        let status = LocalStatus::get();
+        let started = now();
         loop {
             status.set_gauge(LAST_GAUGE, self.last());
             sleep(POLL).await;

@@ -121,8 +121,10 @@ fn a_backup_of_another_history_stays_for_thirty_measured_days_and_a_restore_asks
 
 #[test]
 fn a_backup_is_unknown_once_no_host_can_have_its_writes_and_stays_so() {
-    let (mut backups, none) = (series("s", &[(900, 120), (2, 160)]), BTreeSet::new());
-    let (first, away) = (BTreeSet::from([backups[0].id.to_string()]), BTreeSet::from(["b".to_owned()]));
+    let mut backups = series("s", &[(900, 120), (2, 160)]);
+    let none = BTreeSet::new();
+    let first = BTreeSet::from([backups[0].id.to_string()]);
+    let away = BTreeSet::from(["b".to_owned()]);
     let compare = |backups: &[Backup], relation: Relation, earlier, unreached| {
         let found = plan::compare(&[(&backups[0], relation), (&backups[1], Passed)], earlier, unreached);
         assert!(found.newest <= 2 * DAY, "it must be possible to accept the backup of a wrong clock");
@@ -146,17 +148,21 @@ fn write(root: &Path, key: &str, text: &str) {
 /// The bits of `order` say which of six steps are the pruner's.
 #[test]
 fn a_pruner_never_deletes_a_file_that_a_backup_has_found() {
-    let (name, copy) = (format::sum("name"), Checksum { blake3: format::sum("x"), bytes: 1 });
-    let (new, marker) = (id(2, 1, "b"), id(1, 1, "a").key("s", PRUNING));
-    let (key, others) =
-        (format::media_key("s", &name, &copy), [format::media_key("s2", &name, &copy), "media/s/x".into()]);
+    let name = format::sum("name");
+    let copy = Checksum { blake3: format::sum("x"), bytes: 1 };
+    let new = id(2, 1, "b");
+    let marker = id(1, 1, "a").key("s", PRUNING);
+    let key = format::media_key("s", &name, &copy);
+    let others = [format::media_key("s2", &name, &copy), "media/s/x".into()];
     let mut deletions = 0;
     for order in (0_u32..64).filter(|order| order.count_ones() == 3) {
         let root = tempfile::tempdir().unwrap();
         let destination = Destination::open(&BackupTarget::Folder(root.path().into()), Path::new("")).unwrap();
         let series = Series { destination: &destination, name: "s" };
         others.iter().chain([&key]).for_each(|key| write(root.path(), key, "x"));
-        let (mut steps, mut unused, mut is_found) = ([0, 0], Vec::new(), false);
+        let mut steps = [0, 0];
+        let mut unused = Vec::new();
+        let mut is_found = false;
         for side in (0..6).map(|bit| usize::from(order & (1 << bit) != 0)) {
             match (side, steps[side]) {
                 (0, 0) => write(root.path(), &new.key("s", INDEX), &format::encode(&[&name]).unwrap()),

@@ -135,18 +135,20 @@ async fn send_requests(
         let sender = Sender { workload: plan.workload, users, random: random()?, responses: Arc::clone(&responses) };
         running.spawn(sender.run(Arc::clone(&schedule)));
     }
-    let (mut measurements, mut progress) = (Measurements::default(), tokio::time::interval(PROGRESS_INTERVAL));
+    let mut measurements = Measurements::default();
+    let mut progress = tokio::time::interval(PROGRESS_INTERVAL);
     loop {
         tokio::select! {
-            finished = running.join_next() => match finished {
-                Some(finished) => measurements.merge(finished??)?,
-                None => break,
-            },
-            _ = progress.tick() => {
-                let (count, elapsed) = (responses.load(Ordering::Relaxed), schedule.elapsed());
-                reporter.progress(&format!("{} s: {:.0} operations/s", elapsed.as_secs(), per_second(count, elapsed)));
-            }
-        }
+                    finished = running.join_next() => match finished {
+                        Some(finished) => measurements.merge(finished??)?,
+                        None => break,
+                    },
+                    _ = progress.tick() => {
+                        let count = responses.load(Ordering::Relaxed);
+        let elapsed = schedule.elapsed();
+                        reporter.progress(&format!("{} s: {:.0} operations/s", elapsed.as_secs(), per_second(count, elapsed)));
+                    }
+                }
     }
     reporter.progress("");
     Ok((measurements, schedule.elapsed()))

@@ -80,7 +80,8 @@ impl Population {
             *sum += rank.powf(-ZIPF_EXPONENT);
             Some(*sum)
         });
-        let (prefix, count) = (format!("bench-{:08x}-", random()?.next_u32()), AtomicUsize::new(users));
+        let prefix = format!("bench-{:08x}-", random()?.next_u32());
+        let count = AtomicUsize::new(users);
         Ok(Arc::new(Self { prefix, ack, options, weights: weights.collect(), count }))
     }
 
@@ -92,7 +93,8 @@ impl Population {
 
     /// Counts the users' posts that are newer than `before`.
     pub(super) async fn count_posts(&self, client: &Client, before: SessionToken) -> Result<u64, Error> {
-        let (mut count, mut since) = (0, before.vector);
+        let mut count = 0;
+        let mut since = before.vector;
         loop {
             let request = client.timeline().posts(PostList::Everybody).limit(limits::ANSWER_POSTS_MAX).since(since);
             let page = request.await?;
@@ -173,7 +175,8 @@ async fn for_all<T, W>(each: impl IntoIterator<Item = T>, mut work: impl FnMut(T
 where
     W: Future<Output = Result<User, ClientError>> + Send + 'static,
 {
-    let (mut running, mut done) = (JoinSet::new(), Vec::new());
+    let mut running = JoinSet::new();
+    let mut done = Vec::new();
     let mut each = each.into_iter();
     loop {
         while running.len() < PREPARED_AT_ONCE
@@ -260,7 +263,8 @@ impl User {
 
     /// Posts 70 bytes, and waits until the stream on the other host delivers the post.
     pub(super) async fn post_live(&mut self, number: u64) -> Result<Written, ClientError> {
-        let (id, text) = (self.client.new_request_id(), format!("{number:070x}"));
+        let id = self.client.new_request_id();
+        let text = format!("{number:070x}");
         let (_, live) = self.live.as_mut().ok_or(ClientError::Closed)?;
         let shown = async {
             while let Some(item) = live.next().await {

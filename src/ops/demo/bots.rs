@@ -122,7 +122,8 @@ impl Bots {
     pub(super) fn begin_measurement(&self) {
         for bot in &self.all {
             let mut progress = bot.progress();
-            (progress.measure_until, progress.longest_wait) = (Some(now() + MEASUREMENT), Duration::ZERO);
+            progress.measure_until = Some(now() + MEASUREMENT);
+            progress.longest_wait = Duration::ZERO;
             bot.post_now.notify_one();
         }
     }
@@ -189,21 +190,26 @@ impl Bot {
 
     fn on_acknowledged(&self, number: u64) {
         let mut progress = self.progress();
-        (progress.longest_wait, progress.sent, progress.acknowledged) = (progress.wait(), None, number);
+        progress.longest_wait = progress.wait();
+        progress.sent = None;
+        progress.acknowledged = number;
     }
 
     /// Reads the new posts, and all of them after a fault or a discrepancy.
     async fn count(self: Arc<Self>) -> Result<(), Error> {
-        let (mut read, mut cursor) = (BTreeMap::new(), VersionVector::new());
+        let mut read = BTreeMap::new();
+        let mut cursor = VersionVector::new();
         loop {
             sleep(COUNT_PAUSE).await;
             let is_complete = std::mem::take(&mut self.progress().needs_recount);
             if is_complete {
-                (read, cursor) = (BTreeMap::new(), VersionVector::new());
+                read = BTreeMap::new();
+                cursor = VersionVector::new();
             }
             let acknowledged = self.progress().acknowledged;
             if self.read(&mut read, &mut cursor).await.is_ok() {
-                let (tally, mut progress) = (Tally::of(acknowledged, &read), self.progress());
+                let tally = Tally::of(acknowledged, &read);
+                let mut progress = self.progress();
                 let is_clean = tally.lost + tally.doubled == 0;
                 progress.needs_recount |= !is_clean;
                 if is_clean || is_complete {

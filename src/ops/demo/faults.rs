@@ -185,7 +185,8 @@ impl Faults {
             signal_host(cluster, *host, Signal::STOP).await;
         }
         let Some(known) = self.hosts.iter_mut().find(|host| host.name == status.name) else { return Ok(()) };
-        let (host, elected) = (status.name, &duties(&status) - &duties(known));
+        let host = status.name;
+        let elected = &duties(&status) - &duties(known);
         *known = status;
         let Some(mut last) = self.last.take() else { return Ok(()) };
         for (duty, process, _) in elected {

@@ -67,7 +67,8 @@ struct Demo {
 impl Demo {
     async fn prepare(cluster: &mut Cluster, code: &str) -> Result<Self, Error> {
         let status = cluster.wait_healthy().await?;
-        let (file, options) = (cluster.file(), cluster.client_options()?);
+        let file = cluster.file();
+        let options = cluster.client_options()?;
         let found = DemoFolder::find(&file.topology, &file.base()).zip(file.identities().pop());
         let (folder, (_, identity)) = found.ok_or_else(|| Error::failed("the demo's folder has been removed"))?;
         let listener = UnixListener::bind(folder.socket()).map_err(|error| {
@@ -98,7 +99,8 @@ impl Demo {
     }
 
     async fn serve(mut self, cluster: &mut Cluster) -> Result<(), Error> {
-        let ((sender, mut statuses), mut tasks) = (mpsc::channel(1), JoinSet::new());
+        let (sender, mut statuses) = mpsc::channel(1);
+        let mut tasks = JoinSet::new();
         for (host, client) in self.observers.drain(..) {
             tasks.spawn(poll(host, client, sender.clone()));
         }
@@ -112,7 +114,8 @@ impl Demo {
 
     /// Performs the request on a connection, if it is not `null`, and returns the state or the error.
     async fn respond(&mut self, cluster: &mut Cluster, stream: UnixStream) {
-        let (mut stream, mut request) = (stream.take(REQUEST_BYTES_MAX), Vec::new());
+        let mut stream = stream.take(REQUEST_BYTES_MAX);
+        let mut request = Vec::new();
         let Ok(Ok(_)) = timeout(REQUEST_TIMEOUT, stream.read_to_end(&mut request)).await else { return };
         let result = match serde_json::from_slice(&request) {
             Ok(Some(request)) => self.faults.perform(cluster, request).await,

@@ -80,7 +80,8 @@ impl Partition {
 
     /// Removes the partition from the page.
     pub(super) fn clear(&mut self) {
-        (self.sides, self.tasks) = (Vec::new(), JoinSet::new());
+        self.sides = Vec::new();
+        self.tasks = JoinSet::new();
     }
 
     /// What the status page shows.
@@ -103,7 +104,8 @@ async fn run_side(
     is_split: watch::Receiver<bool>,
     side: watch::Sender<Side>,
 ) -> Result<(), Error> {
-    let (start, mut cursor) = (format!("Partition {partition}: post "), VersionVector::new());
+    let start = format!("Partition {partition}: post ");
+    let mut cursor = VersionVector::new();
     for round in 0..u64::MAX {
         sleep(PAUSE).await;
         if round.is_multiple_of(READS_PER_POST) && *is_split.borrow() {

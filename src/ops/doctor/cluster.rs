@@ -36,7 +36,9 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
         let identity = identities.get(index % identities.len().max(1)).cloned();
         queries.spawn(async move { (server, query(server, identity).await) });
     }
-    let (mut status, mut rejecting, mut failed) = (None, BTreeSet::new(), BTreeMap::<_, BTreeSet<String>>::new());
+    let mut status = None;
+    let mut rejecting = BTreeSet::new();
+    let mut failed = BTreeMap::<_, BTreeSet<String>>::new();
     while let Some(joined) = queries.join_next().await {
         match joined {
             Ok((server, Ok((mut found, offset)))) => {

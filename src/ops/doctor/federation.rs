@@ -65,7 +65,8 @@ async fn read_pinned_url(file: &TopologyFile) -> Result<Option<String>, Error> {
 async fn discover(base: &str) -> Result<(), String> {
     let site = http_url(base).ok_or_else(|| format!("{base} is not a valid URL"))?;
     let http = HttpClientBuilder::for_urls(&[base], RESPONSE_TIMEOUT).and_then(HttpClientBuilder::build);
-    let (http, actor) = (http.map_err(|error| error.to_string())?, format!("{base}/actor"));
+    let http = http.map_err(|error| error.to_string())?;
+    let actor = format!("{base}/actor");
 
     let url = format!("{base}/.well-known/webfinger?resource=acct:{SERVER_ACTOR}@{}", authority(&site));
     let found = WebFinger::parse(get(&http, &url, "application/jrd+json").await?.to_string().as_bytes());

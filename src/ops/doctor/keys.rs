@@ -57,8 +57,10 @@ impl KeyFiles<'_> {
                 |folder: &Metadata| folder.uid() == key.uid() || (folder.gid() == key.gid() && key.mode() & 0o040 != 0);
             key.mode() & 0o004 != 0 || folder.as_ref().is_some_and(by_owner_of)
         };
-        let (path, ProcessSpec { id, host, .. }) = (self.public.display(), self.process);
-        let (invalid, missing) = (format!("{path} is not a valid public key"), format!("{path} is missing"));
+        let path = self.public.display();
+        let ProcessSpec { id, host, .. } = self.process;
+        let invalid = format!("{path} is not a valid public key");
+        let missing = format!("{path} is missing");
         let (message, hint) = match File::open(&self.public).and_then(|file| file.metadata()) {
             // Root copied it and can read it, but the processes run as another user.
             Ok(found) if !is_readable(&found) => {
@@ -79,7 +81,8 @@ impl KeyFiles<'_> {
 
     /// The private key must be readable, be valid, and match the public key.
     fn check_private(&self, file: &TopologyFile) -> Option<Finding> {
-        let (private, public) = (self.private.display(), self.public.display());
+        let private = self.private.display();
+        let public = self.public.display();
         let ProcessSpec { id, host, .. } = self.process;
         let restore = format!("restore it, or delete {public} on every machine and restart {id}");
         let has_run = self.public_key.is_some() && self.is_local && file.place(*host).folder().exists();
@@ -95,7 +98,8 @@ impl KeyFiles<'_> {
             Err(IdentityError::Missing { .. }) if has_run => (format!("{private} is missing"), restore),
             // Only the user that runs the processes needs to read it.
             Err(IdentityError::File { .. }) if is_owned_by_caller(&file.certs()) => {
-                let (certs, folder) = (file.certs(), self.private.parent().unwrap_or(&self.private));
+                let certs = file.certs();
+                let folder = self.private.parent().unwrap_or(&self.private);
                 let hint = format!("run `chown -R --reference={} {}`", certs.display(), folder.display());
                 (format!("{private} cannot be read"), hint)
             }

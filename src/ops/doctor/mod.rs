@@ -21,7 +21,8 @@ use gaggle_client::Keyring;
 
 /// Runs all checks that apply to this machine.
 pub async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
-    let (hosts, local) = (&file.topology.hosts, file.hosts_here());
+    let hosts = &file.topology.hosts;
+    let local = file.hosts_here();
     let has_key = |host: &HostSpec| host.processes.iter().any(|one| file.private_key(one.id).exists());
     let has_run = hosts.iter().any(|host| has_key(host) || file.place(host.id).folder().exists());
     if !has_run && Keyring::load(&file.certs()).is_ok() && file.public_keys().is_empty() {
@@ -53,7 +54,8 @@ pub async fn diagnose(file: &TopologyFile) -> Vec<Finding> {
 
 /// Replaces the result of connecting to a gateway with its own report, if that says why it does not serve.
 fn prefer_own_report(findings: &mut Vec<Finding>, gateway: ProcessId) {
-    let (reported, probed) = (Some(GatewayEvidence::Report(gateway)), Some(GatewayEvidence::Probe(gateway)));
+    let reported = Some(GatewayEvidence::Report(gateway));
+    let probed = Some(GatewayEvidence::Probe(gateway));
     if let Some(report) = findings.iter_mut().find(|finding| finding.gateway == reported) {
         report.check = "web";
         findings.retain(|finding| finding.gateway != probed);

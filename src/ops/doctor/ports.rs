@@ -59,7 +59,8 @@ pub(super) fn check_buffers() -> Finding {
 }
 
 fn check_running(file: &TopologyFile, host: &HostSpec, found: std::io::Result<Option<Occupied>>) -> Finding {
-    let (check, name) = ("ports", host.id);
+    let check = "ports";
+    let name = host.id;
     if let Some(ProcessSpec { id, addr, .. }) = host.processes.iter().find(|process| file.is_elsewhere(process)) {
         let hint = format!("compare `ip address` with {}", file.shown());
         return bad(check, format!("{addr} of {id} is not an address of this machine"), hint);

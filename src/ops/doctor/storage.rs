@@ -41,7 +41,8 @@ pub(super) fn check(file: &TopologyFile, host: &HostSpec) -> Vec<Finding> {
     let mut findings = Vec::from(check_disk(&existing.canonicalize().unwrap_or_else(|_| existing.to_owned())));
     findings.extend(rustix::fs::statfs(existing).ok().and_then(|found| check_file_system(existing, found.f_type)));
     findings.extend(LmdbStore::exists(&folder).then(|| check_rows(file, host)));
-    let (key, certs) = (file.private_key(host.processes[0].id), file.certs());
+    let key = file.private_key(host.processes[0].id);
+    let certs = file.certs();
     // Root may own `certs`, or may have copied the keys there.
     let is_not_roots = |path: &&PathBuf| fs::metadata(path).is_ok_and(|found| found.uid() != 0);
     let reference = [&certs, &key, &folder].into_iter().find(is_not_roots).unwrap_or(&certs);
@@ -102,7 +103,8 @@ fn check_owner(reference: &Path, key: &Path, folder: &Path) -> Option<Finding> {
 
 /// Checks free space and write latency.
 fn check_disk(folder: &Path) -> [Finding; 2] {
-    let (check, shown) = ("disk", folder.display());
+    let check = "disk";
+    let shown = folder.display();
     let space = match disk_bytes(folder) {
         Ok((free, size)) => {
             let message = format!("{} MiB free in {shown}", free >> 20);
@@ -159,7 +161,8 @@ mod tests {
     #[test]
     fn files_of_another_user_are_named() {
         let folder = tempfile::tempdir().unwrap();
-        let (key, data) = (folder.path().join("A1.key"), folder.path().join("a"));
+        let key = folder.path().join("A1.key");
+        let data = folder.path().join("a");
         fs::create_dir_all(data.join("run")).unwrap();
         fs::write(data.join("run/A1"), "").unwrap();
         fs::write(&key, "").unwrap();

@@ -64,12 +64,15 @@ impl Load {
     pub(super) async fn start(options: &ClientOptions, clients: u32) -> Result<Self, Error> {
         let mut accounts = Vec::new();
         for number in 0..clients {
-            let (name, identity) = (format!("drill-{number}"), Identity::generate().map_err(Error::failed)?);
+            let name = format!("drill-{number}");
+            let identity = Identity::generate().map_err(Error::failed)?;
             let client = Client::connect(options.clone().identity(identity)).await?;
             client.login(&name).await?;
             accounts.push((name, client));
         }
-        let (mut clients, stop, mut posting) = (Vec::new(), CancellationToken::new(), JoinSet::new());
+        let mut clients = Vec::new();
+        let stop = CancellationToken::new();
+        let mut posting = JoinSet::new();
         for (name, client) in accounts {
             let acks = Arc::new(Mutex::new(Acks { count: 0, last: now(), pause: Duration::ZERO }));
             posting.spawn(post_until(stop.clone(), client, name, Arc::clone(&acks)));
@@ -123,9 +126,11 @@ async fn post_until(stop: CancellationToken, client: Client, name: String, acks:
         let result = client.write(WriteOp::post(text)).id(id).await;
         let pause = if result.is_ok() { PACE } else { ERROR_PAUSE };
         if result.is_ok() {
-            let (mut acks, at) = (lock(&acks), now());
+            let mut acks = lock(&acks);
+            let at = now();
             acks.pause = acks.pause.max(at - acks.last);
-            (acks.count, acks.last) = (acks.count + 1, at);
+            acks.count += 1;
+            acks.last = at;
         }
         results.push(result.map(|_| ()).map_err(|error| error.to_string()));
         tokio::time::sleep(pause).await;
@@ -137,7 +142,8 @@ async fn post_until(stop: CancellationToken, client: Client, name: String, acks:
 
 /// Counts how often each text occurs in a user's posts.
 async fn shown(client: &Client, name: &str) -> Result<BTreeMap<String, u64>, Error> {
-    let (mut shown, mut since) = (BTreeMap::new(), VersionVector::new());
+    let mut shown = BTreeMap::new();
+    let mut since = VersionVector::new();
     loop {
         let page = client
             .timeline()

@@ -60,7 +60,9 @@ pub struct Report {
 /// Injects the faults one at a time, and waits for the cluster to recover from each.
 pub async fn run(cluster: &mut Cluster, plan: &Plan, reporter: &dyn Reporter) -> Result<Report, Error> {
     let load = Load::start(&cluster.client_options()?.timeout(plan.timeout), plan.clients).await?;
-    let (mut pauses, mut client_pauses, mut recoveries) = (Latencies::new()?, Latencies::new()?, Latencies::new()?);
+    let mut pauses = Latencies::new()?;
+    let mut client_pauses = Latencies::new()?;
+    let mut recoveries = Latencies::new()?;
     for turn in 0..plan.times {
         tokio::time::sleep(REST).await;
         load.wait_for_acks().await?;
@@ -78,7 +80,8 @@ pub async fn run(cluster: &mut Cluster, plan: &Plan, reporter: &dyn Reporter) ->
         pauses.record(longest);
         each.into_iter().for_each(|pause| client_pauses.record(pause));
         let ids: Vec<String> = targets.iter().map(ToString::to_string).collect();
-        let (number, millis) = (turn + 1, longest.as_secs_f64() * 1000.0);
+        let number = turn + 1;
+        let millis = longest.as_secs_f64() * 1000.0;
         reporter.notice("drill", &format!("{number}/{} {}: longest pause {millis:.1} ms", plan.times, ids.join(" ")));
     }
     Ok(Report { pauses, client_pauses, recoveries, totals: load.finish().await? })

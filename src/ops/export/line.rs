@@ -318,7 +318,9 @@ impl Line {
         };
         let by =
             item.key.map(|key| Actor { user: item.user.to_string(), name: item.name.clone(), key: key.to_string() });
-        let (id, at, cursor) = (item.request.clone(), rfc3339(item.at.wall()), convert::to_text(&item.cursor));
+        let id = item.request.clone();
+        let at = rfc3339(item.at.wall());
+        let cursor = convert::to_text(&item.cursor);
         Some(Self { v, id, at, by, event, visibility, files, cursor })
     }
 
@@ -338,8 +340,11 @@ impl Line {
 
     /// Converts the line to the write that imports it.
     pub fn request(self) -> Result<Request, LineError> {
-        let (at, is_public) = (parse_rfc3339(&self.at).map(Hlc::at), self.v == VERSION_1 && self.visibility.is_none());
-        let (mut parent, mut post_created, mut post_audience) = (None, None, None);
+        let at = parse_rfc3339(&self.at).map(Hlc::at);
+        let is_public = self.v == VERSION_1 && self.visibility.is_none();
+        let mut parent = None;
+        let mut post_created = None;
+        let mut post_audience = None;
         if let Event::Delete { reply_to, created, recipients, .. } = &self.event {
             parent = reply_to.as_deref().map(parse_post).transpose()?;
             post_created = created.as_deref().and_then(parse_rfc3339);
@@ -444,7 +449,10 @@ fn is_version_4(payload: &Payload) -> bool {
 impl Event {
     /// The event for a record. `about` is the name of its subject.
     fn of_record(Record { collection, key, value, .. }: &Record, about: &str) -> Self {
-        let (mut person, mut person_name, mut post, mut tag) = (None, None, None, None);
+        let mut person = None;
+        let mut person_name = None;
+        let mut post = None;
+        let mut tag = None;
         let mut item = None;
         match key {
             RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),

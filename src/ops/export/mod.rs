@@ -85,7 +85,8 @@ impl<'a> Exporter<'a> {
                 result => break result?,
             }
         };
-        (self.cursor, self.has_caught_up) = (cursor.clone(), !has_more);
+        self.cursor = cursor.clone();
+        self.has_caught_up = !has_more;
         Ok(Some(Page { lines: entries.iter().filter_map(Line::of).collect(), cursor }))
     }
 }

@@ -70,7 +70,8 @@ pub(super) fn check_own(machine: &Machine) -> Result<(), Error> {
 impl NewAddress {
     /// Validates the address, and saves it in the cluster and in this machine's files.
     pub async fn save(&self, file: &TopologyFile, timeout: Duration) -> Result<Saved, Error> {
-        let (files, options) = (Files::of(file), file.operator_options()?.timeout(timeout));
+        let files = Files::of(file);
+        let options = file.operator_options()?.timeout(timeout);
         let mut roster = files.roster();
         let cluster = match fetch(options).await {
             Err(ClientError::Unreachable { .. }) => None,
@@ -119,7 +120,8 @@ pub async fn catch_up(file: TopologyFile) -> Result<TopologyFile, Error> {
     if !file.topology.processes().any(|process| is_own(process.host) && file.is_elsewhere(process)) {
         return Ok(file);
     }
-    let (files, peers) = (Files::of(&file), file.topology.hosts.iter().filter(|host| !is_own(host.id)));
+    let files = Files::of(&file);
+    let peers = file.topology.hosts.iter().filter(|host| !is_own(host.id));
     let mut roster = files.roster();
     join_all(peers.map(|peer| roster_at(&file, peer.id))).await.iter().flatten().for_each(|found| roster.merge(found));
     files.follow(&roster, &own_member(&file, &roster)?, "")?;

@@ -61,7 +61,8 @@ pub fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
 impl<'a> Hosts<'a> {
     /// Reads the membership, and makes sure that the cluster has this machine's records.
     pub async fn read(client: &'a Client, file: &'a TopologyFile, timeout: Duration) -> Result<Self, Error> {
-        let (mut roster, deadline) = (Files::of(file).roster(), now() + timeout);
+        let mut roster = Files::of(file).roster();
+        let deadline = now() + timeout;
         let cluster = records::fetch(client).await?;
         roster.merge(&cluster);
         loop {

@@ -41,7 +41,8 @@ pub fn start(file: &TopologyFile, id: ProcessId) -> Result<(), Error> {
     let failed = |error| Error::failed(format!("cannot start the membership agent: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
     let thread = std::thread::Builder::new().name("membership".to_owned());
-    let (file, (sender, of_peers)) = (file.clone(), watch::channel(Roster::default()));
+    let file = file.clone();
+    let (sender, of_peers) = watch::channel(Roster::default());
     let work = async move { tokio::join!(agent.run(of_peers), read_peers(&file, sender)) };
     thread.spawn(move || runtime.block_on(work)).map(drop).map_err(failed)
 }
@@ -81,7 +82,8 @@ struct Agent {
 
 impl Agent {
     async fn run(mut self, of_peers: watch::Receiver<Roster>) {
-        let (mut client, mut source) = (None, Source::Cluster);
+        let mut client = None;
+        let mut source = Source::Cluster;
         loop {
             if client.is_none() {
                 client =
@@ -149,7 +151,9 @@ impl Agent {
 }
 
 fn alarm(Conflict { excluded, twin, reason }: &Conflict) -> Alarm {
-    let (name, address, id) = (excluded.name, &excluded.machine.address, short_id(excluded));
+    let name = excluded.name;
+    let address = &excluded.machine.address;
+    let id = short_id(excluded);
     match twin {
         Some(member) => Alarm::new(
             "token_used_twice",

@@ -60,7 +60,8 @@ impl Files {
     /// Rewrites the files that differ from the roster. Keys come first, so that broken settings never delay a revocation.
     /// `previous` is the last topology that the caller had written. Returns the layers that it started from.
     pub(super) fn follow(&self, roster: &Roster, own: &Member, previous: &str) -> Result<(Membership, Layers), Error> {
-        let (membership, layers) = (self.save_keys(roster, own)?, self.layers()?);
+        let membership = self.save_keys(roster, own)?;
+        let layers = self.layers()?;
         settings_of(layers.text()).ok_or_else(|| self.no_marker())?;
         let rewrite =
             Rewrite { host: own.name, members: &membership.members, overrides: &layers.overrides(), roster, previous };

@@ -75,7 +75,8 @@ impl NewMachine {
 
     /// Creates this machine's keys, enrols them, and writes the cluster's configuration. Waits up to `timeout` for each step.
     pub async fn join(&self, token: &Token, timeout: Duration) -> Result<TopologyFile, Error> {
-        let (grant, servers) = (&token.grant, token.servers()?);
+        let grant = &token.grant;
+        let servers = token.servers()?;
         let mut alone = Membership::default();
         alone.admit(self.draft(grant.name));
         if let Some(conflict) = alone.conflicts.pop() {
@@ -140,14 +141,16 @@ impl NewMachine {
         roster: &Roster,
         own: &Member,
     ) -> Result<TopologyFile, Error> {
-        let (files, settings) = (self.files(), configuration.settings_for(own.name));
+        let files = self.files();
+        let settings = configuration.settings_for(own.name);
         if let Some(roots) = &configuration.acme_ca {
             write_file(&self.folder().join(ACME_CA), roots.as_bytes())?;
         }
         let layers = Layers::with_text(&self.path, settings + MARKER);
         let certs = layers.location().certs.clone();
         if certs != files.certs {
-            let (made, wanted) = (files.certs.display(), certs.display());
+            let made = files.certs.display();
+            let wanted = certs.display();
             return Err(Error::invalid(format!(
                 "the cluster keeps keys in {wanted}, but this machine's are in {made}"
             ))
@@ -181,7 +184,8 @@ async fn fetch_when_trusted(
                 tokio::time::sleep(TRUST_PAUSE).await;
             }
             roster => {
-                let (roster, shared) = (roster?, settings::records::fetch(client).await?);
+                let roster = roster?;
+                let shared = settings::records::fetch(client).await?;
                 return Ok((Configuration::fetch(client, token.grant.configuration).await?, roster, shared));
             }
         }
@@ -190,7 +194,8 @@ async fn fetch_when_trusted(
 
 /// Adds the next step to a failed enrolment.
 fn explain(error: ClientError, token: &Token) -> Error {
-    let (issuer, Machine { address, port, .. }) = (token.issuer, &token.machine);
+    let issuer = token.issuer;
+    let Machine { address, port, .. } = &token.machine;
     let new_token = "create a new token on a running host: gaggle host add";
     match error {
         ClientError::Refused(refusal) if refusal.code == ErrorCode::NotOperator => {

@@ -79,7 +79,8 @@ pub struct Restored {
 /// The id of the key of the cluster's first process. It distinguishes the cluster from others with the same name,
 /// including those restored from it. On an enrolled machine, it stays the same after the first host is removed.
 pub fn founder(file: &TopologyFile) -> Result<UserId, Error> {
-    let (keys, roster) = (file.public_keys(), Files::of(file).roster());
+    let keys = file.public_keys();
+    let roster = Files::of(file).roster();
     let mut keys = file.topology.processes().filter_map(|process| keys.get(&process.id));
     let founder = match file.settings.this_host {
         Some(_) => keys.find_map(|key| roster.owner_of(key)).map(|member| member.founder),
@@ -91,7 +92,8 @@ pub fn founder(file: &TopologyFile) -> Result<UserId, Error> {
 impl NewMachine {
     /// Restores a backup. After an error, the machine is as empty as before. Blocks.
     pub fn restore(&self, source: &Source, changes: Changes, cancel: &CancellationToken) -> Result<Restored, Error> {
-        let (data, certs) = (self.folder().join("data"), self.files().certs);
+        let data = self.folder().join("data");
+        let certs = self.files().certs;
         // With its old keys, the machine would take the backup's members for its peers.
         if fs::read_dir(&certs).is_ok_and(|mut files| files.next().is_some()) {
             return Err(not_empty(&certs));
@@ -121,7 +123,9 @@ impl NewMachine {
         scratch: &Path,
         cancel: &CancellationToken,
     ) -> Result<Restored, Error> {
-        let (id, host, is_drill) = (fetched.backup.id, fetched.head.host, changes.is_drill);
+        let id = fetched.backup.id;
+        let host = fetched.head.host;
+        let is_drill = changes.is_drill;
         if changes.host.is_some_and(|wanted| wanted != host) {
             return Err(Error::invalid(format!("the backup {id} is of the host {host}")).hint("leave out --host"));
         }
@@ -185,9 +189,10 @@ fn restore_data(
     cancel: &CancellationToken,
 ) -> Result<Vec<String>, Error> {
     let failed = |error| file_error(&place.folder(), &error);
-    let (storage, has_bucket) =
-        (storage(&fetched.inventory, place, prefix, scratch)?, fetched.inventory.media_bucket.is_some());
-    let (staged, outage) = (Mutex::new(Vec::new()), OnceLock::new());
+    let storage = storage(&fetched.inventory, place, prefix, scratch)?;
+    let has_bucket = fetched.inventory.media_bucket.is_some();
+    let staged = Mutex::new(Vec::new());
+    let outage = OnceLock::new();
     // The files of a bucket may not fit on this disk, so they are downloaded twice instead.
     let mut damaged = fetched.media(cancel, &|path, content| {
         if !has_bucket {
@@ -273,14 +278,16 @@ fn configuration<'a>(
             web.retain(|key, _| !SITE_KEYS.contains(&key));
         }
     }
-    let (mut secrets, mut acme_ca) = (Vec::new(), None);
+    let mut secrets = Vec::new();
+    let mut acme_ca = None;
     for (name, text) in inventory.files.iter().filter(|(name, _)| !name.contains('/')) {
         let Some((section, key)) = name.split_once('.') else { continue };
         let Some(value) = table.get_mut(section).and_then(|section| section.get_mut(key)) else { continue };
         // Keep the path of a certificate that the operator has put back, because renewals will be installed there.
         let is_present = |path: &str| section == "web" && path.starts_with('/') && Path::new(path).exists();
         if name == "acme.ca" {
-            (*value, acme_ca) = (ACME_CA.into(), Some(text.clone()));
+            *value = ACME_CA.into();
+            acme_ca = Some(text.clone());
         } else if !value.as_str().is_some_and(is_present) {
             let path = format!("certs/private/{name}");
             secrets.push((PathBuf::from(&path), text.as_str()));

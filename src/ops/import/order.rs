@@ -92,7 +92,8 @@ mod tests {
         let [ann, bob, cat] = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
         let name = |key| name_by_id(UserId::of(&key));
         let by = |key, op| Request { key: Some(key), id: "a".parse().unwrap(), op, dated: None, version: 2 };
-        let (follows_ann, follows_cat) = (by(bob, Operation::follow(name(ann))), by(bob, Operation::follow(name(cat))));
+        let follows_ann = by(bob, Operation::follow(name(ann)));
+        let follows_cat = by(bob, Operation::follow(name(cat)));
         for op in [Operation::set_own(Collection::Locked, Value::On), Operation::approve_follower(name(bob))] {
             let decision = by(ann, op);
             assert!(conflict(&decision, &follows_ann) && conflict(&follows_ann, &decision));

@@ -30,7 +30,9 @@ pub fn guard(host: HostId, interface: &str, floating: IpAddr, fifo: &Path) -> io
 }
 
 fn watch(link: &Link, mut fifo: impl BufRead, file: &Path) -> io::Result<()> {
-    let (mut veto, mut role, mut priority) = (Veto::default(), Role::Standby, 0);
+    let mut veto = Veto::default();
+    let mut role = Role::Standby;
+    let mut priority = 0;
     for tick in 0..u64::MAX {
         loop {
             // keepalived writes whole lines.

@@ -60,7 +60,8 @@ pub(super) fn encode(floating: IpAddr, mac: [u8; 6], broadcast: Broadcast) -> Ve
 pub(super) fn decode(floating: IpAddr, packet: &[u8]) -> Option<([u8; 6], Heard)> {
     let (mac, is_claim, is_request, rest) = match floating {
         IpAddr::V4(ip) => {
-            let (sender, target) = (packet.get(28..32)?, packet.get(38..42)?);
+            let sender = packet.get(28..32)?;
+            let target = packet.get(38..42)?;
             (packet.get(22..28)?, sender == ip.octets(), target == ip.octets(), packet.get(42..)?)
         }
         IpAddr::V6(ip) => {

@@ -187,7 +187,8 @@ mod tests {
                 }
                 me.waited = me.waited.saturating_add(1);
                 if me.veto.is_active() {
-                    (me.role, me.waited) = (Standby, 0);
+                    me.role = Standby;
+                    me.waited = 0;
                 } else if me.waited == 9 {
                     me.role = Holder;
                 }
@@ -225,7 +226,8 @@ mod tests {
 
     #[test]
     fn a_new_holder_starts_afresh() {
-        let (mut veto, own) = (Veto::default(), Rank { priority: 200, mac: [0; 6] });
+        let mut veto = Veto::default();
+        let own = Rank { priority: 200, mac: [0; 6] };
         let probe = Heard::Probe(Rank { priority: 240, ..own });
         for _ in 0..600 {
             veto.tick(Standby, own, &[Heard::Advertisement, Heard::Claim, probe]);
@@ -254,7 +256,8 @@ mod tests {
 
     #[test]
     fn a_dead_holder_causes_no_veto() {
-        let (mut veto, own) = (Veto::default(), Rank { priority: 100, mac: [0; 6] });
+        let mut veto = Veto::default();
+        let own = Rank { priority: 100, mac: [0; 6] };
         veto.tick(Standby, own, &[Heard::Advertisement, Heard::Claim]);
         for _ in 0..40 {
             veto.tick(Standby, own, &[Heard::Probe(Rank { priority: 240, ..own })]);

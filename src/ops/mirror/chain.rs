@@ -80,10 +80,12 @@ impl Trust<'_> {
     }
 
     fn has_signed(&self, issuer: &Certificate, subject: &Certificate) -> Option<bool> {
-        let (named, key) = (subject.signature_algorithm.to_der().ok()?, public_key(issuer)?);
+        let named = subject.signature_algorithm.to_der().ok()?;
+        let key = public_key(issuer)?;
         let named = AnyRef::from_der(&named).ok()?.value();
         let algorithms = self.algorithms.iter().copied().filter(|algorithm| *algorithm.signature_alg_id() == *named);
-        let (message, signature) = (subject.tbs_certificate.to_der().ok()?, subject.signature.as_bytes()?);
+        let message = subject.tbs_certificate.to_der().ok()?;
+        let signature = subject.signature.as_bytes()?;
         Some(is_signature(&key, algorithms, &message, signature))
     }
 }
@@ -111,7 +113,8 @@ pub(super) fn is_signature(
 /// Whether a certificate is for this DNS name or IP address. The common name counts only if the certificate has no alternative
 /// name of that kind.
 pub(super) fn is_for(certificate: &Certificate, host: &str) -> bool {
-    let (tbs, ip) = (&certificate.tbs_certificate, host.parse::<IpAddr>().ok());
+    let tbs = &certificate.tbs_certificate;
+    let ip = host.parse::<IpAddr>().ok();
     let Ok(alternatives) = tbs.get::<SubjectAltName>() else { return false };
     let mut has_same_kind = false;
     for name in alternatives.iter().flat_map(|(_, names)| &names.0) {
@@ -155,7 +158,8 @@ mod tests {
     type Made = (Certificate, Issuer<'static, KeyPair>);
 
     fn make(name: &str, issuer: Option<&Made>, change: impl FnOnce(&mut CertificateParams)) -> Made {
-        let (mut params, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
+        let mut params = CertificateParams::default();
+        let key = KeyPair::generate().unwrap();
         params.distinguished_name.push(DnType::CommonName, name);
         change(&mut params);
         let made = issuer.map_or_else(|| params.self_signed(&key), |(_, issuer)| params.signed_by(&key, issuer));
@@ -181,7 +185,8 @@ mod tests {
         assert!(accepts(&root, &[&root]) && accepts(&root, &[&server(&root)]));
         assert!(accepts(&root, &[&server(&middle), &middle]) && !accepts(&root, &[&server(&middle)]));
 
-        let (impostor, not_a_ca) = (make("root", None, ca), server(&root));
+        let impostor = make("root", None, ca);
+        let not_a_ca = server(&root);
         assert!(!accepts(&root, &[&impostor]) && !accepts(&root, &[&server(&impostor), &impostor]));
         assert!(!accepts(&root, &[&server(&not_a_ca), &not_a_ca]));
         let defects: [fn(&mut CertificateParams); 3] = [

@@ -232,8 +232,11 @@ fn servers(parameters: &Parameters) -> Result<Vec<Server>, Error> {
     let list = |key: &str| -> Vec<String> {
         parameters.text(key).iter().flat_map(|text| text.split(',')).map(|item| item.trim().to_owned()).collect()
     };
-    let (hosts, addresses, ports) = (list("host"), list("hostaddr"), list("port"));
-    let (count, stated) = (hosts.len().max(addresses.len()).max(1), Mode::of(parameters)?);
+    let hosts = list("host");
+    let addresses = list("hostaddr");
+    let ports = list("port");
+    let count = hosts.len().max(addresses.len()).max(1);
+    let stated = Mode::of(parameters)?;
     if [&hosts, &addresses].iter().any(|list| ![0, count].contains(&list.len()))
         || ![0, 1, count].contains(&ports.len())
     {

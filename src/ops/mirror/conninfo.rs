@@ -43,7 +43,8 @@ fn list(mut text: &str) -> Result<Pairs, SyntaxError> {
         let pair = text.split_once('=').map(|(key, rest)| (key.trim_end(), rest.trim_start()));
         let (key, rest) = pair.filter(|(key, _)| !key.contains(char::is_whitespace)).ok_or(SyntaxError::Word)?;
         let is_quoted = rest.starts_with('\'');
-        let (mut chars, mut value) = (rest[usize::from(is_quoted)..].chars(), String::new());
+        let mut chars = rest[usize::from(is_quoted)..].chars();
+        let mut value = String::new();
         loop {
             match chars.next() {
                 Some('\\') => value.extend(chars.next()),
@@ -68,7 +69,8 @@ fn url(text: &str) -> Result<Pairs, SyntaxError> {
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
     let (servers, dbname) = rest.split_once('/').unwrap_or((rest, ""));
     let (hosts, ports): (Vec<_>, Vec<_>) = servers.split(',').map(host_and_port).collect::<Result<_, _>>()?;
-    let (host, port) = (hosts.join(","), ports.join(","));
+    let host = hosts.join(",");
+    let port = ports.join(",");
     let parts = [("user", user), ("password", password), ("host", &host), ("port", &port), ("dbname", dbname)];
     let mut pairs: Vec<(&str, &str)> = parts.into_iter().filter(|(_, value)| !value.is_empty()).collect();
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {

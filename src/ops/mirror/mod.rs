@@ -140,7 +140,8 @@ impl Mirror<'_> {
             convert::from_text(&stored).ok_or_else(invalid)?
         };
         let mut exporter = Exporter::new(self.client, Scope::Unrestricted, start, Until::Interrupted, self.reporter);
-        let (mut next, mut corrected) = (exporter.next_page().await?, None);
+        let mut next = exporter.next_page().await?;
+        let mut corrected = None;
         while let Some(page) = next {
             // Before the next page is read, which then has the right dates. A failed query is repeated with that page.
             let redated = self.client.calendar().await.ok().and_then(|calendar| calendar.last_redating());
@@ -163,7 +164,8 @@ impl Mirror<'_> {
         if page.lines.is_empty() {
             return Ok(stored);
         }
-        let (cluster, reached) = (self.cluster, convert::to_text(&page.cursor));
+        let cluster = self.cluster;
+        let reached = convert::to_text(&page.cursor);
         let transaction = database.transaction().await?;
         let advance = "UPDATE gaggle_cursor SET cursor = $3 WHERE cluster = $1 AND cursor = $2";
         if transaction.execute(advance, &[&cluster, &stored, &reached]).await? == 0 {

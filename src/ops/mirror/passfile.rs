@@ -31,7 +31,8 @@ fn password_in(mut line: &str, wanted: [&str; 4]) -> Option<String> {
 
 /// The unescaped text before the first colon, and the text after it.
 fn field(text: &str) -> (String, Option<&str>) {
-    let (mut chars, mut field) = (text.chars(), String::new());
+    let mut chars = text.chars();
+    let mut field = String::new();
     while let Some(char) = chars.next() {
         match char {
             ':' => return (field, Some(chars.as_str())),

@@ -166,7 +166,8 @@ impl Verifier {
         rejection: Arc<OnceLock<Rejection>>,
     ) -> Result<Self, Error> {
         let roots = roots(parameters, mode)?.map(|roots| {
-            let (mut store, parsed) = (RootCertStore::empty(), parse_all(&roots));
+            let mut store = RootCertStore::empty();
+            let parsed = parse_all(&roots);
             store.add_parsable_certificates(roots);
             (store, parsed)
         });
