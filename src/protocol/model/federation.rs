@@ -282,7 +282,8 @@ impl RemoteDraft {
         let poll = self.poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
         let (body, parts) =
             Body::split(&content.uri, content, limits::POST_BYTES_MAX.saturating_sub(texts + ids + poll))?;
-        (self.post.key, self.post.body) = (key_of(&content.uri), body);
+        self.post.key = key_of(&content.uri);
+        self.post.body = body;
         Some(parts)
     }
 }

@@ -47,7 +47,9 @@ pub struct Target {
 
 impl From<PostView> for Target {
     fn from(post: PostView) -> Self {
-        let (id, visibility, attachments) = (post.post_id(), post.visibility(), post.attachments().to_vec());
+        let id = post.post_id();
+        let visibility = post.visibility();
+        let attachments = post.attachments().to_vec();
         Self { id, visibility, attachments, poll: post.details.poll.as_ref().map(|view| view.poll.clone()) }
     }
 }

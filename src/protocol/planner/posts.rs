@@ -78,7 +78,8 @@ pub(super) fn edit(
     policy: Option<QuotePolicy>,
 ) -> Result<(), Refusal> {
     let target = returned(facts, plan, &PostRef::Permanent(revision.post.clone()), Scope::All)?;
-    let (mut revision, attachments) = (revision.clone(), attachments(facts, media, &target.attachments)?);
+    let mut revision = revision.clone();
+    let attachments = attachments(facts, media, &target.attachments)?;
     // An edit of a post without attachments is stored in the format that all releases read.
     revision.change.attachments = Some(attachments).filter(|now| !now.is_empty() || !target.attachments.is_empty());
     plan.push(Operation::Revision(revision), Condition::Always);

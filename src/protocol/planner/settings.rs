@@ -17,8 +17,8 @@ use gaggle_base::time::Hlc;
 
 pub(super) fn update_profile(facts: &mut dyn Facts, plan: &mut Plan, update: &ProfileUpdate) -> Result<(), Refusal> {
     if let Some(locked) = update.locked {
-        let (before, after) =
-            (facts.record(Collection::Locked, RecordKey::Own)?, if locked { Value::On } else { Value::Off });
+        let before = facts.record(Collection::Locked, RecordKey::Own)?;
+        let after = if locked { Value::On } else { Value::Off };
         change(plan, &before, &after, Operation::set_own(Collection::Locked, after.clone()));
     }
     if let Some(visibility) = update.visibility {
@@ -36,7 +36,8 @@ pub(super) fn update_filter(facts: &mut dyn Facts, plan: &mut Plan, update: &Fil
     fn merge<T: PartialEq + Clone>(stored: T, before: &T, after: &T) -> T {
         if before == after { stored } else { after.clone() }
     }
-    let (FilterUpdate { before, after, .. }, key) = (update, numbered::key(update.id, 0));
+    let FilterUpdate { before, after, .. } = update;
+    let key = numbered::key(update.id, 0);
     let stored = facts.record(Collection::Filter, key.clone())?.get::<FilterSettings>();
     let stored = stored.ok_or_else(|| Refusal::new(ErrorCode::UnknownPost, "this filter was deleted"))?;
     let merged = FilterSettings {

@@ -35,7 +35,8 @@ impl ServerFrame {
             if let QueryResponse::Notifications { found, next, .. } = response
                 && version < VERSION_14
             {
-                let (count, last) = (found.len(), found.last().map(|last| last.timestamp.hlc));
+                let count = found.len();
+                let last = found.last().map(|last| last.timestamp.hlc);
                 found.retain_mut(|notification| fit_notification(notification, version));
                 // The client would take a short page for the last one.
                 *next = next.or(last.filter(|_| found.len() < count));
@@ -151,7 +152,9 @@ fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
         Payload::Post(Post { extension: fields, .. }) => {
             (fields.created, fields.poll, fields.quote, fields.quote_policy) = (None, None, None, None);
             if !has_media {
-                (fields.attachments, fields.replaced, fields.syntax) = (None, None, None);
+                fields.attachments = None;
+                fields.replaced = None;
+                fields.syntax = None;
             }
         }
         Payload::Revision(Revision { change, .. }) => {

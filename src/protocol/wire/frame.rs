@@ -39,7 +39,8 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Vec<u8>, FrameError> {
     let mut prefix = Vec::with_capacity(convert::USUAL_BYTES);
     prefix.resize(PREFIX_BYTES, 0);
     let mut frame = convert::append(prefix, message);
-    let (length, max) = (frame.len() - PREFIX_BYTES, FRAME_BYTES_MAX);
+    let length = frame.len() - PREFIX_BYTES;
+    let max = FRAME_BYTES_MAX;
     let prefix = u32::try_from(length).ok().filter(|_| length <= max).ok_or(FrameError::TooLong { length, max })?;
     frame[..PREFIX_BYTES].copy_from_slice(&prefix.to_be_bytes());
     Ok(frame)

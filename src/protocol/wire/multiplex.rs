@@ -99,7 +99,8 @@ impl Packer {
         if let Some((_, index)) = variants.find(|(known, _)| *known == event) {
             return *index;
         }
-        let (index, bytes) = (self.content.events.len(), tagged::encode(&event));
+        let index = self.content.events.len();
+        let bytes = tagged::encode(&event);
         self.bytes += bytes.len();
         self.content.events.push(bytes.into());
         self.known.entry(event.cursor().clone()).or_default().push((event, index));
@@ -146,7 +147,8 @@ mod tests {
 
     #[test]
     fn an_index_out_of_range_is_an_error() {
-        let (mut event, mut position) = (packed(1), packed(1));
+        let mut event = packed(1);
+        let mut position = packed(1);
         event.0.deliveries[0].events[0] = 2;
         position.0.deliveries[0].position = 1;
         assert!([event, position].iter().all(|frame| frame.unpack(|_, _, _| panic!("delivered")).is_err()));

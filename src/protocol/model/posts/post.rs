@@ -328,7 +328,8 @@ impl Post {
         if change.is_late_parent() {
             if self.reply_to.is_none() {
                 // The change does not say who may read the parent. When in doubt, hide.
-                (self.reply_to, self.extension.has_restricted_parent) = (change.parent.clone(), Some(true));
+                self.reply_to = change.parent.clone();
+                self.extension.has_restricted_parent = Some(true);
             }
             return self;
         }

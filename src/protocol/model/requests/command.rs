@@ -253,7 +253,8 @@ impl Command {
 
     /// Publishes a post, and returns it as its author sees it.
     pub fn publish(mut post: NewPost) -> Self {
-        let (parent, quote) = (post.reply_to.take().map(PostRef::Permanent), post.quote.take().map(PostRef::Permanent));
+        let parent = post.reply_to.take().map(PostRef::Permanent);
+        let quote = post.quote.take().map(PostRef::Permanent);
         Action::Publish(Draft { post, parent, quote, media: Vec::new(), defaults: None }).into()
     }
 }

@@ -113,8 +113,8 @@ mod tests {
 
     #[test]
     fn a_bracket_belongs_to_the_address_that_opens_it() {
-        let (text, link) =
-            ("(see https://en.wikipedia.org/wiki/Foo_(bar)).", "https://en.wikipedia.org/wiki/Foo_(bar)");
+        let text = "(see https://en.wikipedia.org/wiki/Foo_(bar)).";
+        let link = "https://en.wikipedia.org/wiki/Foo_(bar)";
         assert_eq!(parts(text), [Part::Plain("(see "), Part::Link(link), Part::Plain(").")]);
     }
 

@@ -76,7 +76,8 @@ pub(super) fn fold_with(text: &str, accents: Accents) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
-    let (nfc, nfkd) = (ComposingNormalizer::new_nfc(), DecomposingNormalizer::new_nfkd());
+    let nfc = ComposingNormalizer::new_nfc();
+    let nfkd = DecomposingNormalizer::new_nfkd();
     let mut decomposed = String::with_capacity(text.len());
     for char in nfc.normalize(text).chars() {
         match is_variant(char) && (char.is_alphabetic() || char > '\u{ff00}') {

@@ -26,7 +26,8 @@ pub fn shorten_local_mentions(text: &str, is_local: impl Fn(&str) -> bool) -> St
 
 /// A text with each link replaced, if there is a replacement, and without the domains that `omits` accepts.
 fn rewrite(text: &str, replacement: Option<&str>, omits: impl Fn(&str, &str) -> bool) -> String {
-    let (mut rewritten, mut from) = (String::with_capacity(text.len()), 0);
+    let mut rewritten = String::with_capacity(text.len());
+    let mut from = 0;
     for link in link::find(text) {
         rewritten.push_str(&without_domains(&text[from..link.start], &omits));
         from = link.end;

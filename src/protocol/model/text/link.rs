@@ -15,7 +15,8 @@ const BRACKETS: [(char, char); 3] = [('(', ')'), ('[', ']'), ('{', '}')];
 
 /// The byte ranges of the links in a text.
 pub(super) fn find(text: &str) -> Vec<Range<usize>> {
-    let (mut links, mut from) = (Vec::new(), 0);
+    let mut links = Vec::new();
+    let mut from = 0;
     for (colon, _) in text.match_indices("://") {
         // Phones capitalize the first word of a sentence.
         let start_of = |scheme: &str| {
@@ -64,7 +65,8 @@ fn domain(text: &str) -> &str {
     let name = name.split("..").next().unwrap_or_default();
     // In `example.orgを見て`, the sentence continues where the script changes. The first label may mix scripts.
     let is_other_script = |char: char| char > '\u{36f}' && !matches!(char, '\u{1e00}'..='\u{1eff}');
-    let (first_dot, last_dot) = (name.find('.').unwrap_or(0), name.rfind('.').unwrap_or(0));
+    let first_dot = name.find('.').unwrap_or(0);
+    let last_dot = name.rfind('.').unwrap_or(0);
     let change = name.char_indices().find(|(at, char)| {
         let ends_label = |before: char| before.is_ascii_alphabetic() || (before.is_ascii_digit() && *at > last_dot);
         *at > first_dot && is_other_script(*char) && name[..*at].ends_with(ends_label)

@@ -33,7 +33,8 @@ impl Syntax {
         if self == Self::First {
             return first::parts(text);
         }
-        let (mut parts, mut from) = (Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut from = 0;
         for link in link::find(text) {
             self.push_words(&text[from..link.start], &mut parts);
             from = link.end;
@@ -52,7 +53,9 @@ impl Syntax {
 
     /// Appends the parts of a text that has no links.
     fn push_words<'a>(self, text: &'a str, parts: &mut Vec<Part<'a>>) {
-        let (mut plain, mut at, mut before) = (0, 0, ' ');
+        let mut plain = 0;
+        let mut at = 0;
+        let mut before = ' ';
         while let Some(char) = text[at..].chars().next() {
             let is_inside = || (is_word_char(before) && !is_unspaced(before)) || before == '=';
             // After a slash, a name is part of an address that is no link, except in `@ann/@ben`.
@@ -81,7 +84,8 @@ impl Syntax {
             parts.extend((plain < at).then(|| Part::Plain(&text[plain..at])));
             parts.push(part);
             at += length;
-            (plain, before) = (at, ' ');
+            plain = at;
+            before = ' ';
         }
         parts.extend((plain < text.len()).then(|| Part::Plain(&text[plain..])));
     }
@@ -141,7 +145,8 @@ fn international_domain(text: &str) -> Option<Range<usize>> {
 
 /// The range of each `@name@domain` in a text without links, and where its `@domain` starts.
 fn handles(text: &str) -> Vec<(Range<usize>, usize)> {
-    let (mut found, mut from) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut from = 0;
     for (at, _) in text.match_indices('@') {
         if at < from || text[..at].ends_with(|char: char| char.is_ascii_alphanumeric() || char == '_' || char == '/') {
             continue;
@@ -165,7 +170,8 @@ pub fn remote_mentions(text: &str) -> Vec<Range<usize>> {
 
 /// A text without links, with `@name@domain` shortened to `@name` where `omits` accepts the domain and the text after it.
 pub(super) fn without_domains(text: &str, omits: impl Fn(&str, &str) -> bool) -> String {
-    let (mut short, mut from) = (String::with_capacity(text.len()), 0);
+    let mut short = String::with_capacity(text.len());
+    let mut from = 0;
     for (Range { end, .. }, start) in handles(text) {
         if omits(&text[start + 1..end], &text[end..]) {
             short.push_str(&text[from..start]);

@@ -164,7 +164,8 @@ impl From<v1::Profile> for Profile {
     fn from(profile: v1::Profile) -> Self {
         let v1::Profile { user, name, display_name, about, preferences, last_post, posts, joined, joined_by, since } =
             profile;
-        let (following, followers) = (joined, joined_by);
+        let following = joined;
+        let followers = joined_by;
         Self {
             user,
             name,
