@@ -70,8 +70,8 @@ async fn create(
     }
     let target = users::find(&caller, &params.account_id).await?;
     let classification = classification.apply(&Classification::default(), &*caller.gateway.info().await)?;
-    let (mut report, mut created) =
-        (Report { account: target.user, posts: Vec::new(), comment, classification }, Vec::new());
+    let mut report = Report { account: target.user, posts: Vec::new(), comment, classification };
+    let mut created = Vec::new();
     for id in &params.status_ids {
         let post = posts::find(&caller.client, id).await?;
         // The report shows the post to moderators, and the token's holder may be one of them.

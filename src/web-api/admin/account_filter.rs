@@ -132,7 +132,8 @@ impl Filter {
                 cursor.0 = Some(self.position(staff, &id).await?.0);
             }
         }
-        let (mut range, operator) = (crate::admin::listing::range(&params), staff.operator());
+        let mut range = crate::admin::listing::range(&params);
+        let operator = staff.operator();
         if let Some(seconds) = self.max_age {
             let oldest = Wall(operator.cluster_time().0.saturating_sub(seconds.saturating_mul(1_000_000)));
             range.after = range.after.max(Some(operator.calendar().await?.timestamp(oldest)));

@@ -48,9 +48,11 @@ async fn list(
     }
     // Unlike a cursor, an age ends the list, so it adds no link.
     let linked = listing::range(&params);
-    let (selection, range) = (filter.selection(&staff)?, filter.range(&staff, params).await?);
+    let selection = filter.selection(&staff)?;
+    let range = filter.range(&staff, params).await?;
     if filter.is_pending() {
-        let (found, mut entities) = (applicants(&staff, &selection, range).await?, Vec::new());
+        let found = applicants(&staff, &selection, range).await?;
+        let mut entities = Vec::new();
         for (_, sign_up) in &found {
             entities.push((sign_up.key, invites::applicant(&staff.caller, sign_up).await));
         }
@@ -95,7 +97,8 @@ pub(super) async fn respond(staff: &Staff, view: &AccountView) -> ApiResult {
 }
 
 async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json>> {
-    let (site, mut entities) = (staff.caller.gateway.site().await, Vec::new());
+    let site = staff.caller.gateway.site().await;
+    let mut entities = Vec::new();
     let suspended = views.iter().filter(|view| view.is_suspended && view.profile.remote.is_none());
     let read = reads::standing::locked(suspended.map(|view| view.profile.user).collect());
     let locked = staff.operator().read(read.or_empty()).await?;

@@ -64,14 +64,15 @@ async fn find(staff: &Staff, id: &str) -> ApiResult<StrikeView> {
 
 /// An approval ends the cause of its strike in the same transaction. It may follow a rejection.
 async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Verdict) -> ApiResult {
-    let (view, is_approved) = (find(&staff, &id).await?, verdict == Verdict::Approve);
+    let view = find(&staff, &id).await?;
+    let is_approved = verdict == Verdict::Approve;
     match view.is_approved {
         Some(earlier) if earlier == is_approved => return Ok(empty_object()),
         Some(true) => return Err(ApiError::unprocessable("This appeal is already approved")),
         Some(false) | None => {}
     }
-    let (account, decision) =
-        (view.strike.account, Decision { is_approved, base: staff.caller.public_base().to_owned() });
+    let account = view.strike.account;
+    let decision = Decision { is_approved, base: staff.caller.public_base().to_owned() };
     let locked = reads::standing::locked(vec![account]).or_empty();
     if is_approved && view.suspends() && !staff.operator().read(locked).await?.is_empty() {
         return Err(ApiError::unprocessable("This account is locked, so a thief may have appealed. Unlock it first"));

@@ -53,7 +53,8 @@ async fn select(
     selection: Selection,
     mut range: TimeRange,
 ) -> ApiResult<Vec<(Hlc, UserId)>> {
-    (range.limit, range.from_oldest) = (IDS_AT_ONCE, false);
+    range.limit = IDS_AT_ONCE;
+    range.from_oldest = false;
     if filter.is_empty() {
         return Ok(Vec::new());
     }
@@ -173,7 +174,8 @@ async fn create(
     if filter.is_pending() != (params.r#type == Measure::Reject) {
         return Err(ApiError::invalid("The type reject needs status=pending, and is the only one for that status"));
     }
-    let (id, operator) = (key_of(staff.caller.random()?), staff.operator());
+    let id = key_of(staff.caller.random()?);
+    let operator = staff.operator();
     // The filter of a retry may no longer match.
     if operator.read(reads::admin::bulk_action(id)).await?.is_none() {
         let selection = Selection { among: named.among()?, ..filter.selection(&staff)? };

@@ -56,7 +56,8 @@ pub(super) fn routes() -> ApiRoutes {
 
 /// The newest settings, which this gateway may not run with yet. Saving them creates the file of a new password.
 async fn current(staff: &Staff) -> ApiResult<Layers> {
-    let (file, settings) = (staff.caller.gateway.topology_file.clone(), records::fetch(&staff.operator()).await?);
+    let file = staff.caller.gateway.topology_file.clone();
+    let settings = records::fetch(&staff.operator()).await?;
     let read = spawn_blocking(move || {
         let layers = Layers::read(&file)?;
         // An invalid file may name another folder.
@@ -77,7 +78,8 @@ fn resolve(layers: &Layers) -> ApiResult<Resolved> {
 fn render(layers: &Layers) -> ApiResult {
     let resolved = resolve(layers)?;
     let entry = |key: &Key| {
-        let (value, source) = (layers.shown(key, &resolved), layers.origin(key));
+        let value = layers.shown(key, &resolved);
+        let source = layers.origin(key);
         (
             key.name,
             json!({"value": value, "source": source, "secret": key.is_secret(), "needs": layers.missing_for(key)}),
@@ -127,7 +129,8 @@ fn address_in(url: &str) -> Option<IpAddr> {
 
 /// Whether a stored password would go to a server that it was not given for. An admin could read it there.
 fn redirects_password(before: &Layers, after: &Layers) -> Result<bool, SettingError> {
-    let (smtp, password) = (Key::find(SMTP)?, Key::find(PASSWORD)?);
+    let smtp = Key::find(SMTP)?;
+    let password = Key::find(PASSWORD)?;
     Ok(match after.origin(password) {
         Origin::Default => false,
         Origin::File if before.origin(password) != Origin::File => after.origin(smtp) == Origin::Cluster,

@@ -87,7 +87,8 @@ fn severity_named(name: &str) -> ApiResult<Severity> {
 
 /// The `Admin::DomainBlock` or `Admin::DomainAllow` entity. Gaggle obfuscates no domain.
 fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
-    let (id, created_at) = (ids::of_user(*key), time(*written));
+    let id = ids::of_user(*key);
+    let created_at = time(*written);
     let Some(severity) = listed_severity(rule) else {
         return json!({"id": id, "domain": rule.domain, "created_at": created_at});
     };
@@ -117,7 +118,8 @@ async fn find(staff: &Staff, id: &str, kind: Kind) -> ApiResult<Stored<DomainRul
 }
 
 async fn list(Admin(staff): Admin, uri: Uri, Params(params): Params<PageParams>, kind: Kind) -> ApiResult {
-    let (page, all) = (params.page(PAGE), rules(&staff).await?);
+    let page = params.page(PAGE);
+    let all = rules(&staff).await?;
     let dated = all.values().filter(|rule| Kind::of(&rule.value) == kind).map(|rule| (rule.written, rule));
     let found = page.range().select(dated.collect(), |rule| Some(entity(rule)));
     let entities: Vec<&Json> = found.iter().map(|(_, entity)| entity).collect();
@@ -275,14 +277,17 @@ struct ImportParams {
 
 /// Adds and changes blocks, and lifts none. It skips unusable rows, the site's own domain, and allowed domains.
 async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> ApiResult {
-    let (list, known) = (domain_list::parse(params.csv.as_bytes()), rules(&staff).await?);
+    let list = domain_list::parse(params.csv.as_bytes());
+    let known = rules(&staff).await?;
     if let Some(problem) = list.problem() {
         return Err(ApiError::invalid(problem));
     }
     let mut weakened = Vec::new();
     // Of several rows for a domain, the last one counts.
     let rows: BTreeMap<UserId, DomainBlock> = list.blocks.into_iter().map(|row| (key_of(&row.domain), row)).collect();
-    let (mut changes, mut added, mut skipped) = (Vec::new(), 0, list.skipped.len());
+    let mut changes = Vec::new();
+    let mut added = 0;
+    let mut skipped = list.skipped.len();
     for (key, mut row) in rows {
         let before = known.get(&key).map(|known| &known.value);
         if before.map(Kind::of) == Some(Kind::Allow) || domain::is_own(&staff.caller.gateway, &row.domain) {

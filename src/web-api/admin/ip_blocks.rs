@@ -122,7 +122,8 @@ async fn create(Admin(staff): Admin, visitor: Visitor, Params(params): Params<Bl
     let range = parse_range(required(params.ip.as_ref(), "ip")?)?;
     let severity = params.severity.ok_or_else(|| ApiError::invalid("Severity is required"))?;
     let new = IpBlock { range, severity, comment: String::new(), created: now(), expires: None };
-    let (block, key) = (params.apply(new, &visitor)?, key_of(staff.caller.random()?));
+    let block = params.apply(new, &visitor)?;
+    let key = key_of(staff.caller.random()?);
     let (active, expired) = blocks(&staff).await?;
     check_unique(&active, key, range)?;
     if active.len() >= BLOCKS_MAX {

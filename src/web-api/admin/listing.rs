@@ -54,8 +54,10 @@ pub(super) async fn find_account(staff: &Staff, id: &str) -> ApiResult<AccountVi
 
 /// The accounts that the statuses of these posts refer to, including suspended authors.
 pub(super) async fn accounts_of(staff: &Staff, posts: &[&PostView]) -> ApiResult<Accounts> {
-    let (caller, names) = (&staff.caller, status::names(posts.iter().copied()));
-    let (mut accounts, site) = (caller.accounts(names).await?, caller.gateway.site().await);
+    let caller = &staff.caller;
+    let names = status::names(posts.iter().copied());
+    let mut accounts = caller.accounts(names).await?;
+    let site = caller.gateway.site().await;
     for post in posts {
         if named(&accounts, &post.author).is_some() {
             continue;

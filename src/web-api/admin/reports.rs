@@ -80,8 +80,10 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
     for (_, report) in reports {
         posts.extend(report.posts.iter().map(|found| &found.post));
     }
-    let (mut accounts, gateway) = (listing::accounts_of(staff, &posts).await?, &staff.caller.gateway);
-    let (pictures, info) = (gateway.site().await, gateway.info().await);
+    let mut accounts = listing::accounts_of(staff, &posts).await?;
+    let gateway = &staff.caller.gateway;
+    let pictures = gateway.site().await;
+    let info = gateway.info().await;
     // A deleted account cannot be looked up, and its report still has its posts.
     for profile in reports.iter().map(|(_, report)| &report.target.profile).filter(|one| one.suspended.is_some()) {
         let author = Account::new(profile.clone(), &staff.caller.base, Arc::clone(&pictures))?;
@@ -95,7 +97,8 @@ async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec
 /// The report with this id. Moderators do not see reports about themselves, which name the reporter.
 pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)> {
     let Hlc(id) = listing::timestamp(id)?;
-    let (after, before) = (Some(Hlc(id.saturating_sub(1))), Some(Hlc(id.saturating_add(1))));
+    let after = Some(Hlc(id.saturating_sub(1)));
+    let before = Some(Hlc(id.saturating_add(1)));
     let mut page =
         read(staff, ReportFilter::default(), build!(TimeRange { before, after, limit: 1, ..TimeRange::default() }))
             .await?;
@@ -168,7 +171,8 @@ enum Step {
 
 async fn advance(Moderator(staff): Moderator, Path(id): Path<String>, step: Step) -> ApiResult {
     let (at, report) = find(&staff, &id).await?;
-    let (found, triage) = ((at, &report), report.triage.clone());
+    let found = (at, &report);
+    let triage = report.triage.clone();
     let change = match step {
         Step::Assign => decision(found, "assign_report", &Triage { assigned: Some(staff.user), ..triage }),
         Step::Unassign => decision(found, "unassign_report", &Triage { assigned: None, ..triage }),

@@ -69,7 +69,8 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
         return Err(ApiError::invalid("The report is about another account"));
     }
     let [reason, note] = [&params.text, &params.note].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
-    let (reason, note) = (reason.trim(), note.trim());
+    let reason = reason.trim();
+    let note = note.trim();
     let mail = (params.send_email_notification == Some(true)).then(|| staff.caller.public_base());
     let inform = |measure| notice(&staff, &profile, Strike::new(profile.user, measure, reason).mailed(mail));
     if params.lock == Some(true) && !matches!(params.r#type, Action::Suspend) {
@@ -200,7 +201,8 @@ async fn unsuspend(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiRe
 
 /// Deletes a suspended account as its user would. If this request is interrupted, the job finishes it.
 async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
-    let (account, operator) = (find_account(&staff, &id).await?, staff.operator());
+    let account = find_account(&staff, &id).await?;
+    let operator = staff.operator();
     let user = account.profile.user;
     check_possible(&staff, &account.profile).await?;
     let ops = deletion::order(&operator, user);

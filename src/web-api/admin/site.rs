@@ -88,7 +88,8 @@ async fn show(Admin(staff): Admin) -> ApiResult {
 
 /// Validates a text, and returns it as it is stored.
 fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<String> {
-    let (label, mut text) = (name.replace('_', " "), convert::plain(text).trim().to_owned());
+    let label = name.replace('_', " ");
+    let mut text = convert::plain(text).trim().to_owned();
     if name == published_blocks::SETTING {
         return match text.as_str() {
             "true" | "1" => Ok("true".to_owned()),
@@ -121,7 +122,9 @@ fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<Str
 
 /// Changes the settings that the request names. An empty text restores the default.
 async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Verbatim>>) -> ApiResult {
-    let (info, mut events, mut ops) = (current(&staff).await?, Vec::new(), Vec::new());
+    let info = current(&staff).await?;
+    let mut events = Vec::new();
+    let mut ops = Vec::new();
     let mut documents = Vec::new();
     for (name, line_chars_max) in SETTINGS {
         let Some(Verbatim(Some(text))) = params.get(name) else { continue };
@@ -209,13 +212,15 @@ async fn find_announcement(staff: &Staff, id: &str) -> ApiResult<Announcement> {
 
 /// Publishes an announcement. A retry finds the one with the same text.
 async fn announce(Admin(staff): Admin, Params(params): Params<AnnouncementParams>) -> ApiResult {
-    let (text, all) = (params.text()?, current(&staff).await?.announcements);
+    let text = params.text()?;
+    let all = current(&staff).await?.announcements;
     if let Some(known) = all.iter().find(|known| known.text == text) {
         return json(&serde_json::json!({"id": ids::of_timestamp(known.id)}));
     }
     // A cluster before version 13 does not check this itself.
     Announcement::check_new(all.len()).map_err(ApiError::invalid)?;
-    let (id, event) = (listing::now(), Event::new("create_announcement").detail(&text));
+    let id = listing::now();
+    let event = Event::new("create_announcement").detail(&text);
     set(&staff, event, announcement_place(id), Value::of(&Text { text })).await?;
     json(&serde_json::json!({"id": ids::of_timestamp(id)}))
 }
@@ -225,7 +230,8 @@ async fn edit_announcement(
     Path(id): Path<String>,
     Params(params): Params<AnnouncementParams>,
 ) -> ApiResult {
-    let (text, known) = (params.text()?, find_announcement(&staff, &id).await?);
+    let text = params.text()?;
+    let known = find_announcement(&staff, &id).await?;
     if text == known.text {
         return Ok(empty_object());
     }

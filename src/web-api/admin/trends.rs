@@ -47,7 +47,8 @@ impl Item {
     }
 
     fn of_link(staff: &Staff, trend: &Trend) -> Self {
-        let (hash, mut entity) = (key_of(&trend.name), link_card(trend, &staff.caller.base));
+        let hash = key_of(&trend.name);
+        let mut entity = link_card(trend, &staff.caller.base);
         entity["id"] = hash.to_string().into();
         Self { hash, name: trend.name.clone(), entity }
     }

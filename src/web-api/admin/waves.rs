@@ -74,7 +74,8 @@ async fn find(staff: &Staff, id: &str) -> ApiResult<Case> {
 
 async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let case = find(&staff, &id).await?;
-    let (mut entity, targets) = (entity(&case), staff.read(reads::waves::senders(case.id)).await?);
+    let mut entity = entity(&case);
+    let targets = staff.read(reads::waves::senders(case.id)).await?;
     entity["follows"] = json!(staff.operator().count_follows(&targets).await?);
     json(&entity)
 }
@@ -105,7 +106,8 @@ async fn leave_out(
     Path((id, account)): Path<(String, String)>,
     value: Stored,
 ) -> ApiResult {
-    let (case, sender) = (find(&staff, &id).await?, listing::find_account(&staff, &account).await?.profile.user);
+    let case = find(&staff, &id).await?;
+    let sender = listing::find_account(&staff, &account).await?.profile.user;
     staff.caller.client.leave_out(&case, sender, value, Some(staff.user)).await?;
     show(Moderator(staff), Path(id)).await
 }

@@ -54,7 +54,8 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
     let invalid = |error: axum::extract::rejection::QueryRejection| ApiError::unprocessable(error.body_text());
     let Query(ImportParams { name, list, visibility }) = Query::try_from_uri(request.uri()).map_err(invalid)?;
     let bytes = declared_bytes(&request)?;
-    let (caller, slots) = (caller.clone().detached(), &caller.gateway.upload_slots);
+    let slots = &caller.gateway.upload_slots;
+    let caller = caller.clone().detached();
     let permit = slots.archive(caller.me()?.user)?;
     let reserved = slots.upload(caller.me()?.user, bytes)?;
     let scratch = caller.gateway.files.scratch(reserved.all_reserved())?;
@@ -62,7 +63,8 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
     let (sender, receiver) = watch::channel(State::default());
     caller.gateway.tasks.clone().spawn(async move {
         let options = Options { name, list, visibility, scratch: scratch.path().to_owned() };
-        let (destination, mut report) = (InGateway { caller, sender }, Report::default());
+        let destination = InGateway { caller, sender };
+        let mut report = Report::default();
         let result = archive::import(&destination.caller.client, &destination, (file, options), &mut report).await;
         destination.caller.me().into_iter().for_each(|me| destination.caller.gateway.forget(&me.name));
         drop((permit, scratch));

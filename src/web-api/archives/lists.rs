@@ -6,7 +6,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::personal::AccountOptions;
-use gaggle_client::v2::{Collection, PageOf, PostId, PostView, Profile, Query, Related, Timeline, reads};
+use gaggle_client::v2::{Collection, PageOf, PostView, Profile, Query, Related, Timeline, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::caller::Caller;
@@ -76,7 +76,8 @@ pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
 
 /// The accounts about which the user has a toggle on, with the user's settings for each.
 async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Profile, AccountOptions)>> {
-    let (mut all, mut before) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut before = None;
     loop {
         let query = Query::new_related(Related::Of(None, collection), before, u32::MAX);
         let page = caller.client.profiles(query).await?;
@@ -93,7 +94,8 @@ async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Pro
 
 /// The permanent URLs of the posts that the user has liked or bookmarked, and may still read.
 pub(super) async fn marked(caller: &Caller, collection: Collection) -> ApiResult<Vec<String>> {
-    let (mut all, mut after) = (Vec::new(), Hlc::ZERO);
+    let mut all = Vec::new();
+    let mut after = Hlc::ZERO;
     while let Some(page) = next_page(caller, Timeline::Marked(collection), &mut after).await? {
         all.extend(page.iter().map(|post| match &post.details.federated {
             Some(federated) => federated.uri.clone(),

@@ -39,7 +39,8 @@ const CHUNKS_MAX: usize = 4;
 
 /// The body of the archive. After a failure it ends with an error, so that the client does not take a part for the whole.
 pub(super) fn archive(caller: Caller, permit: Place<UserId>) -> Body {
-    let ((sender, receiver), runtime) = (mpsc::channel(CHUNKS_MAX), Handle::current());
+    let (sender, receiver) = mpsc::channel(CHUNKS_MAX);
+    let runtime = Handle::current();
     spawn_blocking(move || {
         let zip = ZipWriter::new_stream(BufWriter::with_capacity(CHUNK_BYTES, Pipe(sender.clone())));
         if let Err(error) = (Archive { caller, runtime, zip, files: Vec::new() }).write() {
@@ -117,7 +118,9 @@ impl Archive {
         self.append(format!(
             r#"{{"@context":"{CONTEXT}","id":"outbox.json","type":"OrderedCollection","orderedItems":["#
         ))?;
-        let (own, mut after, mut count) = (Timeline::By(format!("~{}", self.caller.me()?.user)), Hlc::ZERO, 0_u64);
+        let own = Timeline::By(format!("~{}", self.caller.me()?.user));
+        let mut after = Hlc::ZERO;
+        let mut count = 0_u64;
         while let Some(page) = self.runtime.block_on(next_page(&self.caller, own.clone(), &mut after))? {
             let accounts = self.runtime.block_on(accounts_of(&self.caller, &page))?;
             for post in &page {
@@ -131,7 +134,8 @@ impl Archive {
     }
 
     fn scheduled(&mut self) -> ApiResult<()> {
-        let (client, mut items) = (&self.caller.client, Vec::new());
+        let client = &self.caller.client;
+        let mut items = Vec::new();
         for (_, _, value) in self.runtime.block_on(client.own_records(Collection::ScheduledPost))? {
             let Some(ScheduledPost { at, post, media, .. }) = value.get() else { continue };
             let mut attachments = Vec::new();
@@ -150,7 +154,8 @@ impl Archive {
     }
 
     fn actor(&mut self) -> ApiResult<()> {
-        let (me, base) = (self.runtime.block_on(self.caller.client.profile(None))?, &self.caller.base);
+        let me = self.runtime.block_on(self.caller.client.profile(None))?;
+        let base = &self.caller.base;
         let entity = account(&me, base, &self.runtime.block_on(self.caller.gateway.site()));
         let id = account_uri(base, me.user);
         let field = |field: &Value| json!({"type": "PropertyValue", "name": field["name"], "value": field["value"]});
@@ -177,7 +182,8 @@ impl Archive {
 
 /// The accounts that posts refer to. Some may be suspended, so they must not enter the gateway's shared cache.
 async fn accounts_of(caller: &Caller, posts: &[PostView]) -> ApiResult<Accounts> {
-    let (site, mut accounts) = (caller.gateway.site().await, Accounts::new());
+    let site = caller.gateway.site().await;
+    let mut accounts = Accounts::new();
     let names = Vec::from_iter(status::names(posts));
     accounts.extend(names.iter().map(|name| (name.to_lowercase(), None)));
     for names in names.chunks(limits::ANSWER_PEOPLE_MAX) {
@@ -196,7 +202,8 @@ fn media_file(files: &MediaFiles) -> Option<(String, FileRef)> {
 }
 
 fn document(attachment: &Attachment) -> Option<Value> {
-    let ((path, file), (width, height)) = (media_file(&attachment.files)?, attachment.size.unzip());
+    let (path, file) = media_file(&attachment.files)?;
+    let (width, height) = attachment.size.unzip();
     Some(json!({
         "type": "Document", "mediaType": file.content_type, "url": format!("/{path}"), "name": attachment.description,
         "blurhash": attachment.blurhash, "width": width, "height": height,
@@ -210,7 +217,8 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let entity = serde_json::to_value(entity).map_err(ApiError::internal)?;
     let items = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
     let actor = account_uri(base, post.details.user);
-    let (everybody, followers) = (json!(PUBLIC), json!(format!("{actor}/followers")));
+    let everybody = json!(PUBLIC);
+    let followers = json!(format!("{actor}/followers"));
     let mentioned = items(&entity["mentions"]).map(|mention| mention["url"].clone());
     let (to, cc): (Vec<Value>, Vec<Value>) = match post.visibility() {
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
@@ -240,7 +248,8 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     }
     if let Some(options) = entity["poll"]["options"].as_array() {
         let option = |one: &Value| json!({"type": "Note", "name": one["title"], "replies": {"type": "Collection", "totalItems": one["votes_count"]}});
-        (note["type"], note["endTime"]) = (json!("Question"), entity["poll"]["expires_at"].clone());
+        note["type"] = json!("Question");
+        note["endTime"] = entity["poll"]["expires_at"].clone();
         note[if entity["poll"]["multiple"] == true { "anyOf" } else { "oneOf" }] = options.iter().map(option).collect();
     }
     Ok(json!({

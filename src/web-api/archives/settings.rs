@@ -16,7 +16,8 @@ use gaggle_web::server::caller::Caller;
 
 /// Each document with its name.
 pub(super) async fn documents(caller: &Caller) -> ApiResult<Vec<(&'static str, Value)>> {
-    let (client, me) = (&caller.client, caller.me()?);
+    let client = &caller.client;
+    let me = caller.me()?;
     let hashtags = json!({
         "followed": hashtags(client, Collection::FollowTag).await?,
         "featured": hashtags(client, Collection::FeaturedTag).await?,
@@ -43,7 +44,8 @@ async fn hashtags(client: &Client, collection: Collection) -> ApiResult<Vec<Stri
 
 /// The handles in a list of accounts.
 async fn related(client: &Client, list: Related) -> ApiResult<Vec<String>> {
-    let (mut all, mut before) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut before = None;
     loop {
         let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
         let Some(last) = page.last() else { return Ok(all) };
@@ -54,7 +56,8 @@ async fn related(client: &Client, list: Related) -> ApiResult<Vec<String>> {
 
 /// The user's private notes, by handle.
 async fn notes(client: &Client) -> ApiResult<BTreeMap<String, String>> {
-    let (mut by_id, mut by_handle) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_id = BTreeMap::new();
+    let mut by_handle = BTreeMap::new();
     for (key, _, value) in client.own_records(Collection::AccountNote).await? {
         if let (RecordKey::Account(user), Some(Note { text })) = (key, value.get()) {
             by_id.insert(user, text);

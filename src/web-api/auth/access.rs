@@ -47,7 +47,8 @@ async fn read(caller: Caller) -> ApiResult {
     let mine = UserId::of(&session_token(&caller)?.key());
     let has_password = !caller.client.own_text(Collection::Password).await?.is_empty();
     let devices = caller.client.devices().await?.into_iter().map(|device| {
-        let (id, added) = (device.key.to_string(), time(device.added));
+        let id = device.key.to_string();
+        let added = time(device.added);
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
     });
     let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
@@ -124,7 +125,8 @@ async fn revoke(caller: Caller, Path(id): Path<String>) -> ApiResult {
 async fn delete_account(Member { caller, is_suspended }: Member, Params(params): Params<Passwords>) -> ApiResult {
     check_current(&caller, session_token(&caller)?, &params).await?;
     if is_suspended {
-        let (operator, user) = (caller.gateway.client(), caller.me()?.user);
+        let operator = caller.gateway.client();
+        let user = caller.me()?.user;
         let event = Event::new("delete_account").account(user).detail("at its user's request");
         operator.moderate(vec![event], deletion::order(&operator, user)).await?;
         operator.as_account(user).finish_deletion().await?;

@@ -58,7 +58,8 @@ async fn set(caller: Caller, Params((params, passwords)): Params<(SetParams, Pas
 }
 
 async fn send_confirmation(caller: &Caller, address: String) -> ApiResult {
-    let (gateway, user) = (&caller.gateway, caller.me()?.user);
+    let gateway = &caller.gateway;
+    let user = caller.me()?.user;
     gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     // Each change sends an e-mail to any address, so it counts for the account: a new login would reset the token's limit.
     gateway.rate_limits.new_password(token_key(&format!("addresses of {user}")))?;
@@ -113,7 +114,8 @@ async fn confirm(caller: Caller, Params(ConfirmParams { code }): Params<ConfirmP
         Some(EmailAddress { confirmation: None, .. }) => {}
         Some(EmailAddress { address, confirmation }) if confirmation.as_ref() == Some(&code) => {
             entrance::check_address(&caller.gateway, caller.me()?.user, &address).await?;
-            let (client, value) = (&caller.client, Value::of(&EmailAddress { address, confirmation: None }));
+            let client = &caller.client;
+            let value = Value::of(&EmailAddress { address, confirmation: None });
             let mut ops = vec![Operation::set_own(Collection::EmailAddress, value)];
             ops.extend(discard_change(&caller).await?);
             client.perform_as(client.new_request_id(), Action::Operations(ops), Some(AckLevel::All)).await?;

@@ -84,7 +84,8 @@ struct InviteParams {
 
 async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams>) -> ApiResult {
     check_not_closed(&staff)?;
-    let (days, max_uses) = (params.days.unwrap_or(7), params.max_uses.unwrap_or(1));
+    let days = params.days.unwrap_or(7);
+    let max_uses = params.max_uses.unwrap_or(1);
     let note = plain(params.note.as_deref().unwrap_or_default().trim());
     let problems = [
         (!(1..=INVITE_DAYS_MAX).contains(&days), format!("Days must be between 1 and {INVITE_DAYS_MAX}")),
@@ -98,12 +99,14 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
     if let Some((_, problem)) = problems.into_iter().find(|(is_so, _)| *is_so) {
         return Err(ApiError::invalid(problem));
     }
-    let (caller, operator) = (&staff.caller, staff.operator());
+    let caller = &staff.caller;
+    let operator = staff.operator();
     if let Some(address) = &params.email {
         mail::enqueue_invite(&staff, mail::read_address(address)?, days).await?;
         return Ok(empty_object());
     }
-    let (code, until) = (code_of(caller.random()?)?, operator.time_in(Duration::from_hours(24 * days)));
+    let code = code_of(caller.random()?)?;
+    let until = operator.time_in(Duration::from_hours(24 * days));
     let event = Event::new("create_invite").detail(format!("uses: {max_uses}, days: {days}"));
     let terms = Operation::invite_terms(&code, &InviteTerms { max_uses, note });
     staff.act_all(vec![event], vec![terms, Operation::invite(&code, until).map_err(ApiError::internal)?]).await?;
@@ -167,12 +170,14 @@ async fn reject(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResul
 
 /// Revokes all credentials of an account and returns a login link, as `gaggle invite --back` does.
 async fn reset_link(Admin(staff): Admin, Path(id): Path<String>) -> ApiResult {
-    let (caller, operator) = (&staff.caller, staff.operator());
+    let caller = &staff.caller;
+    let operator = staff.operator();
     session_token(caller)?;
     // A stolen account is suspended first.
     let AccountView { profile, .. } = operator.read(reads::admin::account(users::user_ref(&id)?)).await?;
     staff.check_outranks(&profile)?;
-    let (code, until) = (code_of(caller.random()?)?, operator.time_in(RESET_LINK_LIFETIME));
+    let code = code_of(caller.random()?)?;
+    let until = operator.time_in(RESET_LINK_LIFETIME);
     let lockout = Operation::lockout(profile.user).map_err(ApiError::internal)?;
     let invite = Operation::invite_back(profile.user, &code, until).map_err(ApiError::internal)?;
     staff.act_all(vec![Event::new("create_reset_link").account(profile.user)], vec![lockout, invite]).await?;

@@ -38,7 +38,8 @@ async fn propose(caller: Caller) -> ApiResult {
         [host, &handle(&caller.me()?.name)].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string());
     let uri = format!("otpauth://totp/{issuer}:{name}?secret={secret}&issuer={issuer}");
     let qr = QrCode::new(&uri).map_err(ApiError::internal)?;
-    let (width, mut path) = (qr.width(), String::new());
+    let width = qr.width();
+    let mut path = String::new();
     for (at, _) in qr.to_colors().into_iter().enumerate().filter(|(_, color)| *color == Color::Dark) {
         write!(path, "M{} {}h1v1h-1z", at % width, at / width).map_err(ApiError::internal)?;
     }

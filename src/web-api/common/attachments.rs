@@ -25,7 +25,8 @@ impl Details {
     fn choice(&self, id: MediaId) -> ApiResult<MediaChoice> {
         let mut choice = MediaChoice { id, description: None, focus: None };
         if let Some(text) = &self.description.0 {
-            let (text, max) = (convert::plain(text.trim()), limits::DESCRIPTION_CHARS_MAX);
+            let text = convert::plain(text.trim());
+            let max = limits::DESCRIPTION_CHARS_MAX;
             if text.chars().count() > max {
                 return Err(ApiError::invalid(format!("A description can have at most {max} characters")));
             }

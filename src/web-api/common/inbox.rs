@@ -85,13 +85,15 @@ pub(crate) async fn page(
         return Ok((Vec::new(), Links::default()));
     }
     let is_wanted = |one: &Notification| is_kind(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by);
-    let (page, at) = (params.page(PageSize::NOTIFICATIONS), |one: &Notification| one.timestamp.hlc);
+    let page = params.page(PageSize::NOTIFICATIONS);
+    let at = |one: &Notification| one.timestamp.hlc;
     let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
     if filter.include_filtered == Some(true) {
         let is_in = |one: &Notification| page.contains(at(one)) && Some(at(one)) > stopped_at && is_wanted(one);
         found.extend(filtered(caller).await?.into_iter().filter(is_in));
         found.sort_by_key(|one| std::cmp::Reverse(at(one)));
-        let (count, limit) = (found.len(), to_usize(page.limit));
+        let count = found.len();
+        let limit = to_usize(page.limit);
         if page.is_upwards() {
             found.drain(..count - fitting(found.iter().rev().map(group), limit));
         }
@@ -117,8 +119,10 @@ pub(crate) async fn collect(
         Some((state, _)) => Window::of(state),
         None => Window::open(&caller.client).await?,
     };
-    let (limit, page) = (to_usize(page.limit), &page.upto(newest));
-    let (mut found, mut before) = (Vec::new(), page.before());
+    let limit = to_usize(page.limit);
+    let page = &page.upto(newest);
+    let mut found = Vec::new();
+    let mut before = page.before();
     // Most polls find nothing new.
     if page.is_past(newest) {
         return Ok((found, None));
@@ -191,12 +195,14 @@ pub(crate) async fn unread_count(
     filter: &Filter,
     group: impl Fn(&Notification) -> String,
 ) -> ApiResult<usize> {
-    let (limit, of) = (to_usize(params.limit(PageSize::UNREAD)), filter.account(caller).await?);
+    let limit = to_usize(params.limit(PageSize::UNREAD));
+    let of = filter.account(caller).await?;
     let Window { cleared, .. } = Window::open(&caller.client).await?;
     let is_wanted = |one: &&Notification| {
         one.timestamp.hlc > cleared && filter.wants(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by)
     };
-    let (mut groups, mut before) = (BTreeSet::new(), None);
+    let mut groups = BTreeSet::new();
+    let mut before = None;
     for _ in 0..QUERIES_MAX {
         let batch = caller.client.notifications(ReadOnes::LeftOut, before).await?.0;
         groups

@@ -75,7 +75,8 @@ impl PageParams {
         // `min_id` overrides `since_id`.
         let since = timestamp(&self.since_id).filter(|_| min.is_none());
         let lower = if min.is_some() { self.min_id } else { self.since_id };
-        let (before_account, after_account) = (self.max_id.1, lower.1.map(ids::last_user));
+        let before_account = self.max_id.1;
+        let after_account = lower.1.map(ids::last_user);
         Page {
             max: timestamp(&self.max_id),
             since,
@@ -254,7 +255,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_page_read_upwards_waits_for_late_items() {
         let now = u64::try_from(jiff::Timestamp::now().as_microsecond()).unwrap();
-        let (fresh, old) = (Hlc::at(Wall(now)), Hlc::at(Wall(now - micros(LATE))));
+        let fresh = Hlc::at(Wall(now));
+        let old = Hlc::at(Wall(now - micros(LATE)));
         let upwards = Page { min: Some(Hlc(1)), ..PageParams::default().page(PageSize::POSTS) };
         let again = upwards.wait_at_age(fresh, 0).await.unwrap();
         assert!(again.contains(fresh) && !again.contains(Hlc(fresh.0 + 1)), "or it would have to wait again");

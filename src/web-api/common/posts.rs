@@ -135,7 +135,9 @@ async fn scan_once(
     lists: &[Timeline],
     is_wanted: &impl Fn(&PostView) -> bool,
 ) -> ApiResult<Scan> {
-    let (limit, mut found, mut ends) = (to_usize(page.limit), Vec::new(), None);
+    let limit = to_usize(page.limit);
+    let mut found = Vec::new();
+    let mut ends = None;
     let is_marked_list = matches!(lists, [Timeline::Marked(_)]);
     let mut part = page.after().map_or(PageOf::Newest { before: page.before() }, PageOf::After);
     for count in 0.. {
@@ -193,7 +195,8 @@ async fn next_batch(
         let timestamp = post.timestamp.hlc.0;
         if page.is_upwards() { timestamp } else { u64::MAX - timestamp }
     };
-    let (mut posts, mut end) = (Vec::new(), u64::MAX);
+    let mut posts = Vec::new();
+    let mut end = u64::MAX;
     // The link to newer posts has the cursor of the newest, which a further query of a poll may find.
     let floor = (page.before().is_some() || part == PageOf::Newest { before: None }).then(|| page.floor());
     let floor = if caller.client.supports(capability::SHORTCUTS).await? { floor } else { None };

@@ -97,7 +97,8 @@ struct Name {
 }
 
 async fn add_tag(User(caller): User, Params(Name { name }): Params<Name>) -> ApiResult {
-    let (name, me) = (set_tag(&caller, &name, Value::On).await?, &caller.me()?.name);
+    let name = set_tag(&caller, &name, Value::On).await?;
+    let me = &caller.me()?.name;
     json(&entity(&caller, me, &name, &recent_posts(&caller, me).await?))
 }
 
@@ -111,7 +112,8 @@ async fn remove_tag(User(caller): User, Path(id): Path<String>) -> ApiResult {
 /// The hashtags that the user has recently used most, and does not feature.
 async fn suggestions(User(caller): User) -> ApiResult {
     let me = &caller.me()?.name;
-    let (featured, followed) = (tag_names(&caller, me).await?, caller.client.followed_tags().await?);
+    let featured = tag_names(&caller, me).await?;
+    let followed = caller.client.followed_tags().await?;
     let mut uses = BTreeMap::<String, usize>::new();
     for name in recent_posts(&caller, me).await?.iter().flat_map(tag::of_post) {
         *uses.entry(name).or_default() += 1;
@@ -124,7 +126,8 @@ async fn suggestions(User(caller): User) -> ApiResult {
 }
 
 async fn accounts_page(caller: &Caller, uri: &Uri, params: &PageParams, owner: Option<String>) -> ApiResult {
-    let (page, featured) = (params.page(PageSize::ACCOUNTS), Related::Of(owner, Collection::FeaturedAccount));
+    let page = params.page(PageSize::ACCOUNTS);
+    let featured = Related::Of(owner, Collection::FeaturedAccount);
     let found = related(caller, &featured, &page, None).await?.unwrap_or_default();
     let links = page.links(&found);
     let profiles: Vec<_> = found.into_iter().map(|(_, profile)| profile).collect();

@@ -162,7 +162,8 @@ impl Filter {
 /// A new keyword, or a change of the keyword `old`.
 fn keyword(old: Option<&FilterRule>, text: Option<&str>, whole_word: Option<bool>) -> ApiResult<FilterRule> {
     let old = if let Some(FilterRule::Keyword(text, is_whole)) = old { (text.as_str(), *is_whole) } else { ("", true) };
-    let (text, max) = (text.unwrap_or(old.0).trim(), limits::TITLE_CHARS_MAX);
+    let text = text.unwrap_or(old.0).trim();
+    let max = limits::TITLE_CHARS_MAX;
     if !(1..=max).contains(&text.chars().count()) {
         return Err(ApiError::unprocessable(format!("A keyword must have 1 to {max} characters")));
     }
@@ -217,10 +218,8 @@ impl Attributes {
             let flag = |values: &[String]| values.get(at).filter(|text| !text.is_empty()).map(|text| is_true(text));
             let old = self.id.get(at).filter(|id| !id.is_empty());
             let old = old.map(|id| filter.rule(id, Kind::Keyword).ok_or_else(ApiError::not_found)).transpose()?;
-            let (id, text) = (
-                old.as_ref().map_or_else(|| caller.client.new_number(), |old| old.0),
-                self.keyword.get(at).map(String::as_str),
-            );
+            let id = old.as_ref().map_or_else(|| caller.client.new_number(), |old| old.0);
+            let text = self.keyword.get(at).map(String::as_str);
             if flag(&self.destroy) == Some(true) {
                 return Ok((id, None));
             }
@@ -330,7 +329,8 @@ struct Phrase {
 }
 
 async fn change_v1(caller: &Caller, mut filter: Filter, old: Option<Rule>, params: (Phrase, Extent)) -> ApiResult {
-    let ((new, extent), before) = (params, filter.settings.clone());
+    let (new, extent) = params;
+    let before = filter.settings.clone();
     let rule = keyword(old.as_ref().map(|old| &old.1), new.phrase.as_deref(), new.whole_word)?;
     extent.apply(&mut filter.settings)?;
     match new.irreversible {

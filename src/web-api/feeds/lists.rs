@@ -109,7 +109,8 @@ async fn members(
     if limit.as_deref() == Some("0") {
         return accounts_response(&caller, &found).await;
     }
-    let (after, limit) = (page.min_id.0.or(page.since_id.0), to_usize(page.limit(PageSize::ACCOUNTS)));
+    let after = page.min_id.0.or(page.since_id.0);
+    let limit = to_usize(page.limit(PageSize::ACCOUNTS));
     found.retain(|one| number(one) > after && page.max_id.0.is_none_or(|max| number(one) < Some(max)));
     let has_more = found.len() > limit;
     if page.min_id.0.is_some() {

@@ -76,7 +76,8 @@ fn positions(params: SaveParams) -> ApiResult<Positions> {
 
 /// The one action that has the effect of saving these positions in order.
 async fn merge(caller: &Caller, all: Vec<Positions>) -> ApiResult<Action> {
-    let (home, mut notifications) = (all.iter().rev().find_map(|(home, _)| *home), None::<Hlc>);
+    let home = all.iter().rev().find_map(|(home, _)| *home);
+    let mut notifications = None::<Hlc>;
     for read in all.into_iter().filter_map(|(_, notifications)| notifications) {
         if notifications.is_none() {
             // An app that has the id from a stream has stored no checkpoint.

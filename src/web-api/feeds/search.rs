@@ -66,12 +66,15 @@ async fn search(
     caller: Caller,
     Params((query, offset, page)): Params<(SearchParams, Offset, PageParams)>,
 ) -> ApiResult {
-    let (text, window) = (query.q.trim(), Window::new(offset, &page, PageSize::POSTS));
+    let text = query.q.trim();
+    let window = Window::new(offset, &page, PageSize::POSTS);
     let is_wanted = |kind| query.r#type.as_ref().is_none_or(|wanted| wanted == kind);
     // Apps resolve links that look like those of profiles and posts, and would open any post that merely contains one.
     let is_opening_link =
         query.resolve == Some(true) && text.contains("://") && ["/@", "/users/"].iter().any(|path| text.contains(path));
-    let (mut users, mut found, mut hashtags) = (Vec::new(), Vec::new(), Vec::new());
+    let mut users = Vec::new();
+    let mut found = Vec::new();
+    let mut hashtags = Vec::new();
     let resolved = if query.resolve == Some(true) { resolve(&caller, text).await } else { Ok(None) };
     // A post may link to a page whose server is down.
     let resolved = match resolved {
@@ -137,7 +140,8 @@ struct DirectoryParams {
 async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offset, PageParams)>) -> ApiResult {
     let (DirectoryParams { order }, offset, page) = params;
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);
-    let (offset, limit) = (u32::try_from(window.skip).unwrap_or(u32::MAX), page.limit(PageSize::ACCOUNTS));
+    let offset = u32::try_from(window.skip).unwrap_or(u32::MAX);
+    let limit = page.limit(PageSize::ACCOUNTS);
     let read = reads::accounts::directory(order.unwrap_or_default(), offset, limit);
     let found = match compat::try_read(&caller.client, read).await? {
         Some(found) => found,
@@ -186,7 +190,8 @@ async fn scan_users(
     Window { mut skip, limit }: Window,
     is_wanted: impl Fn(&Profile) -> bool,
 ) -> ApiResult<Vec<Profile>> {
-    let (mut found, mut after) = (Vec::new(), Some(String::new()));
+    let mut found = Vec::new();
+    let mut after = Some(String::new());
     while let Some(last) = after.filter(|_| found.len() < limit) {
         if !last.is_empty() {
             // Each further query counts as a request.
@@ -240,7 +245,8 @@ async fn find_posts(
     if window.skip >= to_usize(limits::ANSWER_POSTS_MAX) {
         return Ok(Vec::new());
     }
-    let (page, author) = (page.page(PageSize::POSTS), query.account_id.as_deref());
+    let page = page.page(PageSize::POSTS);
+    let author = query.account_id.as_deref();
     let text = &with_local_authors(caller, query.q.trim());
     let mut lists = vec![Timeline::searched(text)];
     let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));

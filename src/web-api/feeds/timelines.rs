@@ -97,7 +97,9 @@ async fn hashtag(
         )));
     }
     let fold = |names: &[String]| names.iter().map(|name| Hashtag::fold(name)).collect::<BTreeSet<_>>();
-    let (mut any, all, none) = (fold(&filter.any), fold(&filter.all), fold(&filter.none));
+    let mut any = fold(&filter.any);
+    let all = fold(&filter.all);
+    let none = fold(&filter.none);
     any.insert(Hashtag::fold(&name));
     let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
     timeline_response(&caller, &uri, &page, &lists, |post| {

@@ -37,7 +37,8 @@ impl DomainParams {
 
 /// The blocked domains, the newest block first.
 async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
-    let (page, records) = (params.page(PAGE_SIZE), caller.client.own_records(Collection::DomainBlock).await?);
+    let page = params.page(PAGE_SIZE);
+    let records = caller.client.own_records(Collection::DomainBlock).await?;
     let records = records.into_iter().filter(|(_, at, _)| page.contains(*at));
     let mut found = Vec::from_iter(records.filter_map(|(_, at, value)| Some((at, value.get::<String>()?))));
     found.sort_by(|one, other| other.cmp(one));

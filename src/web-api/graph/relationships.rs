@@ -92,8 +92,8 @@ async fn follow(User(caller): User, Path(id): Path<String>, Params(params): Para
         hides_boosts: params.reblogs.map_or(kept.follow.hides_boosts, |shows| !shows),
         languages: if params.languages.is_empty() { kept.follow.languages } else { languages },
     };
-    let (set, notifies) =
-        (|of, value| Operation::set_account(of, &name, value), params.notify.unwrap_or(kept.notifies));
+    let set = |of, value| Operation::set_account(of, &name, value);
+    let notifies = params.notify.unwrap_or(kept.notifies);
     let ops = [
         Some(Operation::follow(&name)),
         (options != stored.follow).then(|| set(Collection::FollowOptions, Value::of(&options))),
@@ -121,7 +121,8 @@ struct MuteParams {
 }
 
 async fn mute(User(caller): User, Path(id): Path<String>, Params(params): Params<MuteParams>) -> ApiResult {
-    let (name, expires) = (user_ref(&id)?, after_seconds("duration", &params.duration.unwrap_or_default())?);
+    let name = user_ref(&id)?;
+    let expires = after_seconds("duration", &params.duration.unwrap_or_default())?;
     caller
         .client
         .mute(&name, MuteOptions { keeps_notifications: params.notifications == Some(false), expires })
@@ -137,7 +138,8 @@ struct NoteParams {
 
 /// Sets the private note on an account. A blank one clears it.
 async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params<NoteParams>) -> ApiResult {
-    let (name, text) = (user_ref(&id)?, params.comment.0.unwrap_or_default());
+    let name = user_ref(&id)?;
+    let text = params.comment.0.unwrap_or_default();
     let value = if text.trim().is_empty() { Value::Off } else { Value::of(&Note { text }) };
     caller.client.put(Collection::AccountNote, RecordKey::Account(name.clone()), value).await?;
     relationship_response(&caller, &name).await

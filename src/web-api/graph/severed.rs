@@ -26,7 +26,8 @@ pub(crate) fn routes() -> ApiRoutes {
 }
 
 async fn all(client: &Client) -> ApiResult<Vec<SeveredTie>> {
-    let (mut all, mut after) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut after = None;
     loop {
         let page = client.read(reads::standing::severed(after)).await?;
         all.extend(page.items);

@@ -37,7 +37,8 @@ pub(crate) fn routes() -> ApiRoutes {
 /// the later position to which a late message has moved its conversation.
 async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let page = params.page(PageSize::POSTS).upto(Window::open(&caller.client).await?.newest);
-    let (me, found) = (caller.me()?.user, read_page(&caller, &page).await?);
+    let me = caller.me()?.user;
+    let found = read_page(&caller, &page).await?;
     let accounts = caller.accounts(names(found.iter().map(|one| &one.last))).await?;
     let entities: Vec<_> = found.iter().filter_map(|one| conversation(one, me, &accounts, &caller.base)).collect();
     let links =
@@ -47,7 +48,8 @@ async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) 
 
 /// The conversations in a range, newest first.
 async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>> {
-    let (mut found, mut before) = (Vec::new(), page.before());
+    let mut found = Vec::new();
+    let mut before = page.before();
     loop {
         let batch = caller.client.conversations(before, page.limit).await?;
         let is_last = batch.len() < to_usize(page.limit);
@@ -80,7 +82,8 @@ async fn messages(User(caller): User, Path(id): Path<String>, uri: Uri, Params(p
 
 async fn unread_count(User(caller): User) -> ApiResult {
     Window::open(&caller.client).await?;
-    let (mut count, mut before) = (0, None);
+    let mut count = 0;
+    let mut before = None;
     for _ in 0..COUNTED_PAGES_MAX {
         let batch = caller.client.conversations(before, PageSize::POSTS.max).await?;
         count += batch.iter().filter(|one| one.unread).count();

@@ -85,7 +85,9 @@ async fn read_page(
     filter: &Filter,
     key_of: impl Fn(&Notification) -> String + Copy,
 ) -> ApiResult<(Vec<Notification>, Links)> {
-    let (number, page, mut delivered) = (params.max_id.0, params.page(PageSize::NOTIFICATIONS), BTreeSet::new());
+    let number = params.max_id.0;
+    let page = params.page(PageSize::NOTIFICATIONS);
+    let mut delivered = BTreeSet::new();
     let is_delivered = |one: &Notification| number.is_some_and(|number| has_numeric_id(one, number));
     loop {
         let (mut found, mut links) = inbox::page(caller, &params, filter, key_of).await?;
@@ -93,7 +95,8 @@ async fn read_page(
             && let Some(after) = shares_numeric_id_after(last)
         {
             let mut commit = PageParams::default();
-            (commit.since_id.0, commit.max_id.0) = (Some(after.0), Some(last.timestamp.hlc.0));
+            commit.since_id.0 = Some(after.0);
+            commit.max_id.0 = Some(last.timestamp.hlc.0);
             let (mut rest, _) = inbox::page(caller, &commit, filter, |_| String::new()).await?;
             rest.retain(|one| page.contains(one.timestamp.hlc));
             links.oldest = rest.last().map(|one| ids::of_timestamp(one.timestamp.hlc)).or(links.oldest);
@@ -113,7 +116,8 @@ async fn read_page(
 /// The notifications in a group, newest first.
 async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
     let (since, max) = group_bounds(key).ok_or_else(ApiError::not_found)?;
-    let (page, is_ungrouped) = (Page::between(since, max, PageSize::NOTIFICATIONS.max), key.starts_with("ungrouped-"));
+    let page = Page::between(since, max, PageSize::NOTIFICATIONS.max);
+    let is_ungrouped = key.starts_with("ungrouped-");
     let (found, _) = inbox::collect(caller, &page, |one| is_ungrouped || group_key(one) == key, group_key).await?;
     if found.is_empty() { Err(ApiError::not_found()) } else { Ok(found) }
 }
@@ -173,7 +177,9 @@ struct Results<'a> {
 
 impl<'a> Results<'a> {
     fn new(groups: &[Group<'a>], known: &'a Accounts, base: &str, expansion: Expansion) -> Self {
-        let (mut accounts, mut posts, mut shown) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        let mut accounts = BTreeMap::new();
+        let mut posts = BTreeMap::new();
+        let mut shown = Vec::new();
         for (key, members) in groups {
             let mut sample = Vec::new();
             for one in members.iter().take(SAMPLE) {

@@ -116,7 +116,8 @@ async fn entities(caller: &Caller, requests: &[Vec<Notification>]) -> ApiResult<
     let accounts = caller.accounts(names(requests.iter().flatten())).await?;
     let entity = |request: &Vec<Notification>| {
         let (newest, oldest) = request.first().zip(request.last())?;
-        let (sender, post) = (named(&accounts, &newest.by)?, request.iter().find_map(|one| one.post.as_ref()));
+        let sender = named(&accounts, &newest.by)?;
+        let post = request.iter().find_map(|one| one.post.as_ref());
         Some(json!({
             "id": sender.id(),
             "created_at": wall_time(oldest.created_at()),
@@ -139,7 +140,8 @@ async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) 
 }
 
 async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
-    let (sender, mut found) = (users::find(&caller, &id).await?.name, requests(&caller).await?);
+    let sender = users::find(&caller, &id).await?.name;
+    let mut found = requests(&caller).await?;
     found.retain(|request| request[0].by == sender);
     json(&entities(&caller, &found).await?.pop().ok_or_else(ApiError::not_found)?)
 }

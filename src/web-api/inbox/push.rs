@@ -144,7 +144,8 @@ fn respond(caller: &Caller, subscription: &PushSubscription, keys: &Keys) -> Api
 async fn create(User(caller): User, Params((params, data)): Params<(CreateParams, DataParams)>) -> ApiResult {
     let Subscriber { endpoint, keys, standard } = params.subscription;
     check_endpoint(&caller, &endpoint)?;
-    let (public_key, auth) = (decode(&keys.p256dh), decode(&keys.auth));
+    let public_key = decode(&keys.p256dh);
+    let auth = decode(&keys.auth);
     if !is_valid_subscriber(&public_key, &auth) {
         return Err(ApiError::invalid("p256dh must be an uncompressed P-256 key and auth 16 bytes, both in Base64"));
     }

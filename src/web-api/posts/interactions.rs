@@ -138,7 +138,8 @@ async fn kept_visibility(caller: &Caller, post: &PostView) -> ApiResult<Operatio
 
 /// The timestamp of the user's boost of a post, if the cluster can look it up.
 async fn boosted_at(caller: &Caller, post: &PostView) -> Option<Hlc> {
-    let (user, key) = (caller.me().ok()?.user, RecordKey::Post(post.post_id()));
+    let user = caller.me().ok()?.user;
+    let key = RecordKey::Post(post.post_id());
     Some(caller.gateway.client().dated_account_record(user, Collection::Boost, key).await.ok()??.0)
 }
 

@@ -95,7 +95,8 @@ fn with_details(upload: Attachment, from: Attachment) -> Attachment {
 
 async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Clean) -> ApiResult<()> {
     let picture = thumbnail.store(caller, upload.files.id).await?;
-    (upload.files.preview, upload.preview_size) = (picture.files.original, picture.size);
+    upload.files.preview = picture.files.original;
+    upload.preview_size = picture.size;
     upload.blurhash = picture.blurhash;
     Ok(())
 }
@@ -126,7 +127,8 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
     if new.file.is_picture() {
         return finish(&caller, &new.store(caller.clone()).await?).await;
     }
-    let (draft, owner) = (new.draft.clone(), caller.clone().detached());
+    let draft = new.draft.clone();
+    let owner = caller.clone().detached();
     let mut storing = Box::pin(new.store(owner.clone()));
     if let Ok(upload) = tokio::time::timeout(QUICK, &mut storing).await {
         let upload = upload?;

@@ -54,7 +54,8 @@ impl PollParams {
     /// What an edit does to the poll of a post; `None` keeps it. As in Mastodon, an edit without options removes it, and
     /// `expires_in` counts from the edit.
     pub(crate) fn for_edit(&self, post: &PostView) -> ApiResult<Option<Box<Poll>>> {
-        let (before, now) = (post.details.poll.as_deref(), dates::now());
+        let before = post.details.poll.as_deref();
+        let now = dates::now();
         let Some(mut poll) = self.requested() else { return Ok(before.map(|_| Box::default())) };
         if before.is_some_and(|view| view.has_ended(now) && view.poll.fingerprint() == poll.fingerprint()) {
             return Ok(None);
@@ -70,7 +71,8 @@ impl PollParams {
 
     fn requested(&self) -> Option<Poll> {
         let Fields { options, multiple, hide_totals, .. } = &self.poll;
-        let (multiple, hide_totals) = (multiple.unwrap_or(false), hide_totals.unwrap_or(false));
+        let multiple = multiple.unwrap_or(false);
+        let hide_totals = hide_totals.unwrap_or(false);
         Some(build!(Poll { multiple, hide_totals, ..Poll::new(options, 0) })).filter(|poll| !poll.options.is_empty())
     }
 

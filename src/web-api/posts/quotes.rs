@@ -82,7 +82,8 @@ async fn list(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Pa
 
 /// Withdraws the caller's post from a post that quotes it, and responds with that post.
 async fn revoke(User(caller): User, Path((id, quote)): Path<(String, String)>) -> ApiResult {
-    let (post, quote) = (own(&caller, &id).await?, find(&caller.client, &quote).await?);
+    let post = own(&caller, &id).await?;
+    let quote = find(&caller.client, &quote).await?;
     caller.check_read_scope(&quote)?;
     if quote.quoted().is_some_and(|quoted| quoted.post_id() != post.post_id()) {
         return Err(ApiError::not_found());

@@ -70,7 +70,8 @@ async fn find(caller: &Caller, id: &str) -> ApiResult<Stored> {
 
 /// The `ScheduledStatus` entity. `error` is Gaggle's own.
 async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiResult<Json> {
-    let (post, mut attachments) = (&value.post, Vec::new());
+    let post = &value.post;
+    let mut attachments = Vec::new();
     for id in &value.media {
         let found = caller.client.read(reads::posts::scheduled_media(*id)).await?;
         let owner = caller.me()?.user;

@@ -229,7 +229,8 @@ async fn create(
     let later = schedule.time(&caller)?;
     let request = request_id(&caller.client, &headers);
     let media = media.choices()?;
-    let (parent, quoted) = (params.in_reply_to_id.as_deref().map(post_ref).transpose()?, quote.quoted()?);
+    let parent = params.in_reply_to_id.as_deref().map(post_ref).transpose()?;
+    let quoted = quote.quoted()?;
     let (mut text, warning) = params.text(&caller, params.limit(&caller).await, media.len())?;
     if later.is_some() || !remote_mentions(text.as_str()).is_empty() {
         caller = caller.with_profile().await?;
@@ -283,7 +284,8 @@ async fn edit(
     Params((params, media, poll, quote)): Params<AllParams>,
 ) -> ApiResult {
     let shown = find(&caller.client, &id).await?;
-    let (post, visibility) = (shown.post_id(), params.edited_visibility(shown.visibility())?);
+    let post = shown.post_id();
+    let visibility = params.edited_visibility(shown.visibility())?;
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
     let media = media.choices()?;
     let limit = params.limit(&caller).await.for_edit_of(&shown.text, shown.warning().unwrap_or_default());

@@ -53,7 +53,8 @@ async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     if backfill::ancestors(&caller, top.as_ref().unwrap_or(&post)).await {
         posts = read(&caller.client, &id).await?.1;
     }
-    let (mut ancestors, descendants) = (ancestors(&post, &posts), descendants(&post, &posts));
+    let mut ancestors = ancestors(&post, &posts);
+    let descendants = descendants(&post, &posts);
     if let Some(id) = post.conversation() {
         let page = PageOf::Newest { before: Some(post.details.created) };
         let earlier = caller.client.page(Timeline::Conversation(id), page, limits::ANSWER_POSTS_MAX).await?;

@@ -36,7 +36,9 @@ async fn all(caller: &Caller) -> ApiResult<Vec<Announcement>> {
 
 /// The personal announcement for a user whose name has got a suffix. Apps have no other way to show a message from the site.
 fn new_name(me: &Profile) -> Option<Announcement> {
-    let ((old, _), new, id) = (me.name.split_once('~')?, &me.name, Hlc::at(me.created_at()));
+    let (old, _) = me.name.split_once('~')?;
+    let new = &me.name;
+    let id = Hlc::at(me.created_at());
     let text = format!(
         "Your username is now {new}. Another user registered {old} first, while this site's servers could not reach each \
          other. You keep your posts and followers, and can still log in as {old}."

@@ -55,7 +55,8 @@ async fn gateways(visitor: Visitor) -> ApiResult {
 
 /// Disks, versions, the certificate, the last backup and the samples of the last day. Times are in seconds since 1970.
 async fn figures(Admin(staff): Admin) -> ApiResult {
-    let ((status, health), gateway) = (staff.operator().health().await?, &staff.caller.gateway);
+    let (status, health) = staff.operator().health().await?;
+    let gateway = &staff.caller.gateway;
     let gauge = |name: &str| {
         let all = health.processes.iter().flat_map(|report| &report.gauges);
         all.filter(|gauge| gauge.name == name && gauge.value > 0).map(|gauge| gauge.value).max()
@@ -81,7 +82,8 @@ async fn figures(Admin(staff): Admin) -> ApiResult {
 
 /// The open incidents, and a notice of the last day.
 async fn alerts(Admin(staff): Admin) -> ApiResult {
-    let (incidents, now) = (staff.operator().incidents().await?, staff.operator().cluster_time());
+    let incidents = staff.operator().incidents().await?;
+    let now = staff.operator().cluster_time();
     let is_recent = |one: &Incident| one.stage == Stage::Notice && now.0.abs_diff(one.updated.0) < micros(DAY);
     let shown = incidents.iter().filter(|one| one.stage.is_open() || is_recent(one));
     let entity =

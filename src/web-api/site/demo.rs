@@ -42,7 +42,8 @@ async fn act(User(caller): User, headers: HeaderMap, request: Bytes) -> ApiResul
 
 async fn exchange(demo: &DemoFolder, request: &[u8]) -> io::Result<Value> {
     let call = async {
-        let (mut stream, mut response) = (UnixStream::connect(demo.socket()).await?, Vec::new());
+        let mut stream = UnixStream::connect(demo.socket()).await?;
+        let mut response = Vec::new();
         stream.write_all(request).await?;
         stream.shutdown().await?;
         stream.take(RESPONSE_BYTES_MAX).read_to_end(&mut response).await?;

@@ -157,7 +157,8 @@ async fn custom_emojis(visitor: Visitor) -> ApiResult {
 }
 
 async fn version_1(visitor: Visitor) -> ApiResult {
-    let ((users, posts), base) = (totals(&visitor).await?, &*visitor.base);
+    let (users, posts) = totals(&visitor).await?;
+    let base = &*visitor.base;
     let registration = visitor.gateway.topology.registration;
     let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, _) = icon(&visitor).await;
@@ -184,7 +185,8 @@ async fn version_1(visitor: Visitor) -> ApiResult {
 }
 
 async fn version_2(visitor: Visitor) -> ApiResult {
-    let ((users, _), base) = (totals(&visitor).await?, &*visitor.base);
+    let (users, _) = totals(&visitor).await?;
+    let base = &*visitor.base;
     let registration = visitor.gateway.topology.registration;
     let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, icon_description) = icon(&visitor).await;
@@ -252,7 +254,8 @@ async fn terms_of_date(visitor: Visitor, Path(date): Path<String>) -> ApiResult 
 
 /// What the web UI shows everywhere. Unlike in `instance`, a setting that is not set is `null`.
 async fn summary(visitor: Visitor) -> ApiResult {
-    let (info, pictures) = (visitor.gateway.info().await, visitor.gateway.site().await);
+    let info = visitor.gateway.info().await;
+    let pictures = visitor.gateway.site().await;
     let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
     let limit = visitor.gateway.post_limit().await;
     json(&json!({

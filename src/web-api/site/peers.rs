@@ -50,7 +50,8 @@ async fn retry(Admin(staff): Admin, Params(RetryParams { origin }): Params<Retry
 
 async fn status(Admin(staff): Admin) -> ApiResult {
     let gateway = &staff.caller.gateway;
-    let (config, site) = (gateway.federation.as_ref().map(|federation| &federation.config), Site::of(gateway));
+    let config = gateway.federation.as_ref().map(|federation| &federation.config);
+    let site = Site::of(gateway);
     let mut servers: Vec<ServerStatus> = match &site {
         Some(site) => site.client.values_if_supported().await?,
         None => Vec::new(),

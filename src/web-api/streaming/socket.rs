@@ -50,7 +50,8 @@ pub(super) async fn upgrade(
         .max_message_size(MESSAGE_BYTES_MAX)
         .max_frame_size(MESSAGE_BYTES_MAX)
         .read_buffer_size(MESSAGE_BYTES_MAX);
-    let (permit, caller) = (caller.gateway.rate_limits.socket(caller.principal)?, caller.detached());
+    let permit = caller.gateway.rate_limits.socket(caller.principal)?;
+    let caller = caller.detached();
     let response: Response = upgrade.on_upgrade(async move |socket| {
         tokio::select! {
             () = serve(caller.clone(), subscription, socket) => {}

@@ -26,7 +26,8 @@ pub(super) async fn events(
     headers: HeaderMap,
 ) -> ApiResult {
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
-    let (permit, caller) = (caller.gateway.rate_limits.stream(caller.principal)?, caller.detached());
+    let permit = caller.gateway.rate_limits.stream(caller.principal)?;
+    let caller = caller.detached();
     subscription.stream = path.replace('/', ":");
     subscription.since = last.or(subscription.since);
     let mut feed = subscription.open(&caller).await?;

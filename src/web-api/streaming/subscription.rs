@@ -109,7 +109,8 @@ impl Subscription {
                 Delivered::parse(since).ok_or_else(|| ApiError::unprocessable("since is not a valid cursor"))?
             }
             None => {
-                let (permit, owner) = (caller.gateway.rate_limits.in_flight(caller.principal)?, caller.clone());
+                let permit = caller.gateway.rate_limits.in_flight(caller.principal)?;
+                let owner = caller.clone();
                 // The query keeps running if the app unsubscribes, and must count against the limits until it ends.
                 let query = caller.gateway.tasks.spawn(async move {
                     let _counted = (permit, owner.gateway.rate_limits.read_permit(owner.principal).await);

@@ -100,7 +100,8 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
 
 /// For each of these accounts, its newest followers among the accounts that the user follows.
 async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>) -> ApiResult {
-    let (page, mut found) = (PageParams::default().page(PageSize::ACCOUNTS), Vec::new());
+    let page = PageParams::default().page(PageSize::ACCOUNTS);
+    let mut found = Vec::new();
     let site = caller.gateway.site().await;
     for names in user_refs(&caller, &id)? {
         for profile in caller.client.profiles(Query::Profiles(names)).await? {
@@ -161,7 +162,8 @@ async fn statuses(
         backfill::profile(&caller, &profile, before).await;
     }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
-    let (no_replies, no_boosts) = (filter.exclude_replies == Some(true), filter.exclude_reblogs == Some(true));
+    let no_replies = filter.exclude_replies == Some(true);
+    let no_boosts = filter.exclude_reblogs == Some(true);
     let tag = filter.tagged.as_deref().map(Hashtag::fold);
     timeline_response(&caller, &uri, &page, &[list], |post| {
         let is_boost = post.details.boosted_by.is_some();

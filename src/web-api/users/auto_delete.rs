@@ -122,14 +122,17 @@ type Submitted = Params<(PolicyParams, BTreeMap<String, Verbatim>)>;
 
 /// The names that mean nothing here. A client may send back all that it has read.
 fn unknown_names(all: BTreeMap<String, Verbatim>) -> Vec<String> {
-    let (shown, others) = (entity(None, Wall(0)), ["now", "current_password", "access_token", UNKNOWN]);
+    let shown = entity(None, Wall(0));
+    let others = ["now", "current_password", "access_token", UNKNOWN];
     all.into_keys().filter(|name| shown.get(name).is_none() && !others.contains(&name.as_str())).collect()
 }
 
 async fn set(User(caller): User, params: ApiResult<Submitted>) -> ApiResult {
     session_token(&caller)?;
-    let (Params((params, all)), now) = (params?, caller.client.cluster_time());
-    let (mut policy, unknown) = (params.policy(now)?, unknown_names(all));
+    let Params((params, all)) = params?;
+    let now = caller.client.cluster_time();
+    let mut policy = params.policy(now)?;
+    let unknown = unknown_names(all);
     // An unknown name may be a misspelled exception.
     if !(has_proved_password(&caller, params.current_password).await? && unknown.is_empty()) {
         let covering = stored(&caller).await?.filter(|earlier| !policy.is_wider_than(earlier));
@@ -155,12 +158,17 @@ async fn has_proved_password(caller: &Caller, password: Option<String>) -> ApiRe
 /// Counts what a policy would remove now.
 async fn preview(User(caller): User, params: ApiResult<Submitted>) -> ApiResult {
     session_token(&caller)?;
-    let (Params((params, all)), user) = (params?, caller.me()?.user);
+    let Params((params, all)) = params?;
+    let user = caller.me()?.user;
     let policy = params.policy(caller.client.cluster_time())?;
-    let (mut posts, mut boosts, mut next) = (0, 0, Some(Hlc::ZERO));
+    let mut posts = 0;
+    let mut boosts = 0;
+    let mut next = Some(Hlc::ZERO);
     while let Some(from) = next.filter(|_| posts + boosts < PREVIEW_MAX) {
         let step = caller.gateway.client().read(reads::auto_delete::preview(user, from, policy.clone())).await?;
-        (posts, boosts, next) = (posts + step.posts.len(), boosts + step.boosts.len(), step.next);
+        posts += step.posts.len();
+        boosts += step.boosts.len();
+        next = step.next;
     }
     json(&json!({"posts": posts, "boosts": boosts, "complete": next.is_none(), UNKNOWN: unknown_names(all)}))
 }

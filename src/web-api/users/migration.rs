@@ -82,7 +82,8 @@ async fn set_aliases(User(caller): User, Params(params): Params<AliasParams>) ->
     if params.also_known_as_uris.len() > ALIASES_MAX {
         return Err(ApiError::invalid(format!("An account can have at most {ALIASES_MAX} aliases")));
     }
-    let (before, mut aliases) = (of_account(&site, caller.me()?.user).await?, Vec::new());
+    let before = of_account(&site, caller.me()?.user).await?;
+    let mut aliases = Vec::new();
     for text in &params.also_known_as_uris {
         let uri = match text.trim() {
             "" => continue,
@@ -108,7 +109,9 @@ struct MoveParams {
 /// Moves the caller's followers to the new account. If the request is interrupted, repeating it moves the remaining
 /// local followers.
 async fn move_account(User(caller): User, Params(params): Params<MoveParams>) -> ApiResult {
-    let (site, me, target) = (federating(&caller).await?, caller.me()?.user, params.moved_to_uri.trim());
+    let site = federating(&caller).await?;
+    let me = caller.me()?.user;
+    let target = params.moved_to_uri.trim();
     confirm_password(&caller, params.password.clone()).await?;
     let (user, uri) = find(&caller, &site, target).await?;
     let successor = Box::pin(moves::current_state(&site, user)).await?;

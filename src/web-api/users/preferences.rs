@@ -69,7 +69,8 @@ fn respond(caller: &Caller, headers: &HeaderMap, reading: ReadingPreferences) ->
 
 /// The language of the user's e-mails, and those that the public timelines show.
 async fn languages(User(caller): User) -> ApiResult {
-    let (operator, user) = (caller.gateway.client(), caller.me()?.user);
+    let operator = caller.gateway.client();
+    let user = caller.me()?.user;
     let chosen = match operator.supports(capability::LANGUAGES).await? {
         true => operator.account_record(user, Collection::ReadingLanguages, RecordKey::Own).await?.into_text(),
         false => None,

@@ -53,7 +53,8 @@ impl ExtraParams {
             },
             fields: fields.unwrap_or_else(|| before.fields.clone()),
         };
-        let (value, max) = (Value::of(&extras), limits::PROFILE_EXTRAS_BYTES_MAX);
+        let value = Value::of(&extras);
+        let max = limits::PROFILE_EXTRAS_BYTES_MAX;
         if matches!(&value, Value::Typed(bytes) if bytes.len() > max) {
             return Err(ApiError::invalid(format!(
                 "Descriptions, domains and fields can have at most {max} bytes in all"

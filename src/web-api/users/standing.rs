@@ -25,7 +25,8 @@ pub(crate) fn routes() -> ApiRoutes {
 }
 
 async fn read(Member { caller, .. }: Member) -> ApiResult {
-    let (me, strikes) = (caller.me()?, caller.client.read(reads::standing::strikes()).await?);
+    let me = caller.me()?;
+    let strikes = caller.client.read(reads::standing::strikes()).await?;
     json(&json!({
         "account_id": ids::of_user(me.user),
         "acct": handle(&me.name),
@@ -47,7 +48,8 @@ async fn appeal(
     let account = caller.me()?.user;
     let strikes = caller.client.read(reads::standing::strikes()).await?;
     let found = strikes.into_iter().find(|found| found.key.to_string() == id).ok_or_else(ApiError::not_found)?;
-    let (text, max) = (convert::plain(&params.text.unwrap_or_default()).trim().to_owned(), limits::POST_CHARS_MAX);
+    let text = convert::plain(&params.text.unwrap_or_default()).trim().to_owned();
+    let max = limits::POST_CHARS_MAX;
     if !(1..=max).contains(&text.chars().count()) {
         return Err(ApiError::invalid(format!("An appeal needs a text of at most {max} characters")));
     }
