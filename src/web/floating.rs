@@ -37,7 +37,8 @@ const TICKLES: u8 = 3;
 pub(super) async fn run(topology: Topology, settings: Settings, certs: PathBuf, me: ProcessId, port: u16) {
     let Some(addr) = settings.floating_address.map(|ip| SocketAddr::new(ip, port)) else { return };
     let mut mover = command::Mover::new(&topology, &settings, &certs, me);
-    let (mut orphans, mut has_clients) = (Orphans::default(), false);
+    let mut orphans = Orphans::default();
+    let mut has_clients = false;
     loop {
         let health = LocalStatus::get().cluster().await.unwrap_or_default();
         // Where a provider routes the address, every machine has it on an interface, or none does.
@@ -120,7 +121,9 @@ fn connected_clients(addr: SocketAddr) -> Vec<SocketAddr> {
 /// The local and remote address in a line of such a table, if the connection is established.
 fn established(line: &str) -> Option<(SocketAddr, SocketAddr)> {
     let mut columns = line.split_whitespace().skip(1);
-    let (local, remote, state) = (columns.next()?, columns.next()?, columns.next()?);
+    let local = columns.next()?;
+    let remote = columns.next()?;
+    let state = columns.next()?;
     parse_address(local).zip(parse_address(remote)).filter(|_| state == "01")
 }
 
@@ -162,7 +165,8 @@ mod tests {
     #[test]
     fn each_orphan_is_due_three_times_for_each_takeover() {
         let [old, new] = ["192.0.2.1:1", "192.0.2.1:2"].map(|text| text.parse::<SocketAddr>().unwrap());
-        let (mut orphans, process) = (Orphans::default(), "M1".parse().unwrap());
+        let mut orphans = Orphans::default();
+        let process = "M1".parse().unwrap();
         orphans.replace(process, vec![old]);
         assert_eq!([orphans.due(), orphans.due()], [[old], [old]]);
         orphans.replace(process, vec![old, new]);

@@ -113,7 +113,8 @@ fn runtime() -> std::io::Result<Runtime> {
 
 /// The runtime's threads share the calling thread's status, and a new clock.
 fn build_runtime(mut builder: Builder) -> std::io::Result<Runtime> {
-    let (status, clock) = (LocalStatus::get(), dates::Clock::default());
+    let status = LocalStatus::get();
+    let clock = dates::Clock::default();
     dates::attach_thread(&clock);
     builder.on_thread_start(move || {
         status.attach_thread();
@@ -186,11 +187,14 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     tracing::info!(%addr, "gateway is listening");
     let files = Files::new(&options.topology, options.base(), options.id, settings);
     let files = files.ok_or_else(|| std::io::Error::other("the topology lacks the gateway's process"))?;
-    let (demo, samples) = (DemoFolder::find(&options.topology, options.base()), Samples::default());
+    let demo = DemoFolder::find(&options.topology, options.base());
+    let samples = Samples::default();
     let queues = ActQueues::default();
     let build = |topology, settings: &Settings| {
         let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
-        (gateway.demo, gateway.samples, gateway.act_queues) = (demo.clone(), samples.clone(), queues.clone());
+        gateway.demo = demo.clone();
+        gateway.samples = samples.clone();
+        gateway.act_queues = queues.clone();
         gateway.outbound.simulated.clone_from(&network);
         Arc::new(gateway)
     };
@@ -198,7 +202,9 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let first = build(options.topology.clone(), settings);
     dates::set_clock(client.clone());
     let host = options.topology.process(options.id).map(|process| process.host);
-    let (tasks, readiness, connections) = (&first.tasks, Readiness::new(host), Connections::default());
+    let tasks = &first.tasks;
+    let readiness = Readiness::new(host);
+    let connections = Connections::default();
     tasks.spawn(watch_keys(first.client(), options.clone(), servers));
     tasks.spawn(samples.clone().collect(first.client(), files.events().samples_file(options.id)));
     let mut workers = JoinSet::new();
@@ -288,7 +294,8 @@ async fn accept(
     current: &CurrentGateway,
     handle: Handle<SocketAddr>,
 ) -> std::io::Result<()> {
-    let (listener, routers) = (listener.try_clone()?, current.router.subscribe());
+    let listener = listener.try_clone()?;
+    let routers = current.router.subscribe();
     let service = tower::service_fn(move |request| respond(routers.borrow().clone(), request));
     let service = service.into_make_service_with_connect_info::<SocketAddr>();
     match certificate.map(CurrentCertificate::config) {
@@ -336,7 +343,8 @@ async fn try_connect(
     // The process creates its key after it has bound its own address.
     let identity = Identity::load(&key).map_err(|error| ClientError::Invalid(error.to_string()))?;
     let mut servers = ClientOptions::from_topology(&options.file)?;
-    (servers.backend, servers.endpoint) = (backend, endpoint);
+    servers.backend = backend;
+    servers.endpoint = endpoint;
     let known = servers.servers().to_vec();
     // Prefer the primary on this host, so that reads do not cross the network.
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));
@@ -347,7 +355,8 @@ async fn try_connect(
 
 /// Passes new public keys to the client. At a cluster's first start, a gateway may come up before every process has a key.
 async fn watch_keys(client: Client, options: DoorOptions, mut servers: Vec<ServerAddr>) {
-    let (all, certs) = (options.topology.processes().count(), options.base().join(&options.topology.certs));
+    let all = options.topology.processes().count();
+    let certs = options.base().join(&options.topology.certs);
     let mut sources = None::<(Layers, Keyring)>;
     loop {
         tokio::time::sleep(if servers.len() < all { KEYS_PAUSE } else { KEYS_PAUSE_LATER }).await;

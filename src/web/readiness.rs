@@ -74,7 +74,8 @@ impl Readiness {
         certificate: Option<Arc<CurrentCertificate>>,
         connections: impl Fn() -> usize,
     ) {
-        let (mut had_primary, mut is_starting) = (None, true);
+        let mut had_primary = None;
+        let mut is_starting = true;
         loop {
             if client.served_by().is_some() {
                 had_primary = Some(Instant::now());

@@ -40,7 +40,8 @@ pub(crate) trait Worker: Send + Sized + 'static {
 
     /// Makes steps until it is dropped.
     fn run(mut self, gateway: &Arc<Gateway>) -> BoxFuture<'static, ()> {
-        let (client, gateway) = (gateway.client(), Arc::clone(gateway));
+        let client = gateway.client();
+        let gateway = Arc::clone(gateway);
         Box::pin(async move {
             while !client.supports(Self::NEEDS).await.unwrap_or(false) {
                 sleep(PAUSE).await;

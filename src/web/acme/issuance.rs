@@ -102,7 +102,8 @@ impl Issuance {
     async fn order(&self) -> Result<Issued, Failure> {
         let unstored =
             |error| Failure::new(FailureKind::NoOrder, format_args!("cannot store the ACME account: {error}"));
-        let (authority, key) = (Authority::new(&self.settings, &self.base)?, account_key(&self.settings));
+        let authority = Authority::new(&self.settings, &self.base)?;
+        let key = account_key(&self.settings);
         let old = self.client.record::<Certificate>(self.key()).await.map_err(unstored)?;
         let replaces = old.and_then(|old| renewal_info::identifier(&old.der));
         match exposure::account(&self.client, key).await.map_err(unstored)? {

@@ -100,13 +100,15 @@ impl Https {
         if fetched.is_truncated {
             return Err(format!("the response has more than {RESPONSE_BYTES_MAX} bytes").into());
         }
-        let (now, error) = (unix_now(), Some(&fetched).filter(|fetched| !fetched.status.is_success()));
+        let now = unix_now();
+        let error = Some(&fetched).filter(|fetched| !fetched.status.is_success());
         self.last_error.send_replace(ErrorHints {
             retry_at: error.and_then(|error| error.retry_after(now)).map(|delay| now.saturating_add(delay)),
             link: error.and_then(|error| help_link(&error.headers, &error.body)),
         });
         let mut response = Response::new(Full::new(Bytes::from(fetched.body)));
-        (*response.status_mut(), *response.headers_mut()) = (fetched.status, fetched.headers);
+        *response.status_mut() = fetched.status;
+        *response.headers_mut() = fetched.headers;
         Ok(response.into())
     }
 }
@@ -200,7 +202,8 @@ impl<'a> Authority<'a> {
     }
 
     async fn open(&self, account: &acme::Account) -> Result<Account, Error> {
-        let (url, directory) = (account.url.clone(), self.settings.directory.clone());
+        let url = account.url.clone();
+        let directory = self.settings.directory.clone();
         self.builder().from_parts(url, account.key.as_slice().into(), directory).await
     }
 
@@ -296,7 +299,8 @@ async fn challenge_error(order: &mut Order) -> Option<Error> {
 
 /// A new private key, and a certificate signing request for it.
 fn signing_request(name: &str) -> Result<(Vec<u8>, Vec<u8>), rcgen::Error> {
-    let (key, mut params) = (KeyPair::generate()?, CertificateParams::new([name.to_owned()])?);
+    let key = KeyPair::generate()?;
+    let mut params = CertificateParams::new([name.to_owned()])?;
     params.distinguished_name = DistinguishedName::new();
     Ok((key.serialize_der(), params.serialize_request(&key)?.der().to_vec()))
 }

@@ -127,7 +127,8 @@ impl Renewal {
 
     /// Shows the last failure: as the gateway's own problem, or as an alarm while the old certificate is still valid.
     fn report(&self, last: Option<&Attempt>, valid: Option<Validity>) {
-        let (name, port) = (&self.issuance.name, self.issuance.settings.http);
+        let name = &self.issuance.name;
+        let port = self.issuance.settings.http;
         let advice = last.and_then(|last| {
             Some(format!(
                 "the last order failed ({}); check that the gateways reach the CA, and that it reaches port {port} of {name}; \

@@ -50,13 +50,15 @@ impl RenewalInfo {
 
     /// A time in the suggested window, and the pause that the CA asks for.
     async fn fetch(&self, http: &Outbound, directory: &str, now: u64) -> Option<(u64, Option<u64>)> {
-        let (id, (directory, _)) = (self.id.as_ref()?, get(http, directory, now).await?);
+        let id = self.id.as_ref()?;
+        let (directory, _) = get(http, directory, now).await?;
         let url = format!("{}/{id}", directory["renewalInfo"].as_str()?.trim_end_matches('/'));
         let (info, pause) = get(http, &url, now).await?;
         let time = |key| {
             u64::try_from(info["suggestedWindow"][key].as_str()?.parse::<jiff::Timestamp>().ok()?.as_second()).ok()
         };
-        let (start, end) = (time("start")?, time("end")?);
+        let start = time("start")?;
+        let end = time("end")?;
         if let Some(url) = info["explanationURL"].as_str() {
             tracing::info!(url, "the CA explains when the certificate must be renewed");
         }
@@ -87,7 +89,8 @@ mod tests {
 
     fn certificate(serial: u64) -> Vec<u8> {
         let mut params = CertificateParams::default();
-        (params.serial_number, params.use_authority_key_identifier_extension) = (Some(serial.into()), true);
+        params.serial_number = Some(serial.into());
+        params.use_authority_key_identifier_extension = true;
         params.key_identifier_method = KeyIdMethod::PreSpecified(vec![1, 2, 3]);
         params.self_signed(&KeyPair::generate().unwrap()).unwrap().der().to_vec()
     }
@@ -103,7 +106,9 @@ mod tests {
         // A serial number whose first bit is set keeps its leading zero.
         server.spawn(axum::serve(listener, routes.route("/ari/AQID.AIdlQyE", respond(window))).into_future());
 
-        let (mut info, http, current) = (RenewalInfo::default(), Outbound::unguarded(), certificate(0x8765_4321));
+        let mut info = RenewalInfo::default();
+        let http = Outbound::unguarded();
+        let current = certificate(0x8765_4321);
         assert!(info.follow(&current, 0));
         info.refresh(&http, &format!("{base}/dir"), 0).await;
         assert_eq!([599, 600].map(|now| info.follow(&current, now)), [false, true]);

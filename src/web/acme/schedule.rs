@@ -135,7 +135,9 @@ mod tests {
 
     /// The times of the attempts in a period, if every one fails at once in this way.
     fn failures(kind: FailureKind, period: u64) -> Vec<u64> {
-        let (mut now, mut last, mut times) = (START, None, Vec::new());
+        let mut now = START;
+        let mut last = None;
+        let mut times = Vec::new();
         while now < START + period {
             times.push(now - START);
             let turn = |gateway: &Schedule, last: &Option<Attempt>| gateway.turn(now, None, None, last.as_ref());

@@ -88,7 +88,8 @@ pub struct Channels<'a> {
 impl<'a> Channels<'a> {
     /// The channels that a gateway runs with.
     pub fn of(gateway: &'a Gateway) -> Self {
-        let (topology, settings) = (&gateway.topology, &gateway.settings);
+        let topology = &gateway.topology;
+        let settings = &gateway.settings;
         Self { client: gateway.client(), topology, settings, events: gateway.files.events() }
     }
 
@@ -130,7 +131,9 @@ impl<'a> Channels<'a> {
 
     /// Sends a test message through every channel. A site without channels has no results.
     pub async fn test(&self) -> Result<Vec<ChannelTest>, ClientError> {
-        let (targets, message, mut tests) = (self.targets().await?, &self.test_message(), Vec::new());
+        let targets = self.targets().await?;
+        let message = &self.test_message();
+        let mut tests = Vec::new();
         for target in &targets {
             tests.push(async move {
                 let error = self.send(target, message).await.err().map(|retry| retry.error);
@@ -146,8 +149,8 @@ impl<'a> Channels<'a> {
     }
 
     fn test_message(&self) -> Message<'static> {
-        let (since, text) =
-            (self.client.cluster_time(), format!("[{}] Test: alerts arrive here", self.topology.cluster));
+        let since = self.client.cluster_time();
+        let text = format!("[{}] Test: alerts arrive here", self.topology.cluster);
         let id = key_of(format!("test {}", since.0));
         Message { id, key: "test", stage: Stage::Notice, since, subject: text.clone(), text }
     }
@@ -171,14 +174,16 @@ impl<'a> Channels<'a> {
             (Ok(()), true) => (format!("{}works again", subject(target)), "cleared the alarm"),
             (Ok(()), false) | (Err(_), true) => return result,
         };
-        let (folder, after) = (self.events.clone(), last.map_or(Wall(0), |last| last.time));
+        let folder = self.events.clone();
+        let after = last.map_or(Wall(0), |last| last.time);
         // The task fails only if the process ends.
         let _ = spawn_blocking(move || folder.record_after(&Event::new(EventKind::Alert, found, done), after)).await;
         result
     }
 
     async fn deliver(&self, target: &Target<'_>, message: &Message<'_>) -> Result<(), Retry> {
-        let (Message { id, key, stage, since, subject, text }, alerts) = (message, &self.settings.alerts);
+        let Message { id, key, stage, since, subject, text } = message;
+        let alerts = &self.settings.alerts;
         let outbound = &if self.settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() };
         match target {
             Target::Webhook(url) => {
@@ -194,7 +199,8 @@ impl<'a> Channels<'a> {
             }
             Target::Ping(url) => call(alerts.ping_admin.map(|_| outbound), Method::GET, url, None).await,
             Target::Mail { config, name, address } => {
-                let (id, base) = (key_of(format!("{id} {name}")), self.topology.web.url.as_deref().unwrap_or_default());
+                let id = key_of(format!("{id} {name}"));
+                let base = self.topology.web.url.as_deref().unwrap_or_default();
                 Sender { config, outbound, id, base }.send_or_fail(address, subject, text.clone()).await
             }
         }
@@ -202,7 +208,8 @@ impl<'a> Channels<'a> {
 
     /// The events about channels, the newest first.
     async fn history(&self) -> Vec<Recorded> {
-        let (folder, is_wanted) = (self.events.clone(), |kind: &str| kind == EventKind::Alert.name());
+        let folder = self.events.clone();
+        let is_wanted = |kind: &str| kind == EventKind::Alert.name();
         spawn_blocking(move || folder.latest(limits::EVENTS_PER_KIND_MAX, is_wanted)).await.unwrap_or_default()
     }
 

@@ -57,7 +57,8 @@ fn log_failure(retry: &Retry) {
 async fn send(gateway: &Gateway, incident: &Incident, channel: Channel) -> Result<(), Retry> {
     let channels = Channels::of(gateway);
     let Some(target) = channels.target(channel).await? else { return Ok(()) };
-    let (info, Incident { key, stage, since, updated, observer, .. }) = (gateway.info().await, incident);
+    let info = gateway.info().await;
+    let Incident { key, stage, since, updated, observer, .. } = incident;
     let start = format!("[{}] {}:", info.name().unwrap_or(&gateway.topology.cluster), label(*stage));
     let subject = format!("{start} {}", problem(incident));
     let mut text = if *stage == Stage::Resolved { subject.clone() } else { format!("{start} {}", incident.text) };

@@ -48,8 +48,10 @@ struct Monitor {
 /// Monitors the cluster until the future is dropped. Every gateway observes, but only the leader reports.
 pub(super) async fn run(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let Some(host) = gateway.topology.process(me).map(|process| process.host) else { return };
-    let (after, started) = (gateway.settings.alerts.after, Instant::now());
-    let (tracker, unstored) = (IncidentTracker::new(host, after), BTreeMap::new());
+    let after = gateway.settings.alerts.after;
+    let started = Instant::now();
+    let tracker = IncidentTracker::new(host, after);
+    let unstored = BTreeMap::new();
     let monitor =
         Monitor { gateway: Arc::clone(&gateway), certificate, tracker, me, started, next_ping: started, unstored };
     sleep(monitor.retry_pause()).await;
@@ -83,8 +85,8 @@ impl Worker for Monitor {
 
 impl Monitor {
     async fn observe(&mut self, health: &ClusterHealth) {
-        let (folder, is_fault) =
-            (self.gateway.files.events(), |kind: &str| FAULTS.iter().any(|one| one.name() == kind));
+        let folder = self.gateway.files.events();
+        let is_fault = |kind: &str| FAULTS.iter().any(|one| one.name() == kind);
         let events = spawn_blocking(move || folder.latest(NOTICE_EVENTS_MAX, is_fault)).await.unwrap_or_default();
         let events = events.iter().rev().map(|one| (one.time, format!("{}: {} ({})", one.found, one.done, one.host)));
         let hosts = self.gateway.topology.hosts.iter().map(|host| host.id);

@@ -19,7 +19,8 @@ const NTFY_BYTES_MAX: usize = 4_000;
 
 /// The content type and the body of a webhook's message. Discord and ntfy do not show a `text` field.
 pub(super) fn payload(url: &Url, mut message: Value) -> (&'static str, String) {
-    let (host, text) = (url.host_str().unwrap_or_default(), message["text"].as_str().unwrap_or_default().to_owned());
+    let host = url.host_str().unwrap_or_default();
+    let text = message["text"].as_str().unwrap_or_default().to_owned();
     // With a template, ntfy reads the JSON.
     let has_template = url.query_pairs().any(|(name, _)| matches!(&*name, "template" | "tpl" | "x-template"));
     if host.starts_with("ntfy.") && !has_template {
@@ -43,7 +44,8 @@ pub(super) async fn call(
     url: &Url,
     content: Option<(&'static str, String)>,
 ) -> Result<(), Retry> {
-    let (mut headers, (kind, body)) = (HeaderMap::new(), content.unzip());
+    let mut headers = HeaderMap::new();
+    let (kind, body) = content.unzip();
     headers.extend(kind.map(|kind| (header::CONTENT_TYPE, HeaderValue::from_static(kind))));
     let login = format!("{}:{}", url.username(), url.password().unwrap_or_default());
     if login != ":" {

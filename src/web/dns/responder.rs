@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn a_network_above_its_rate_gets_truncated_responses_and_then_none() {
-        let (mut responder, start) = (responder(1), Instant::default());
+        let mut responder = responder(1);
+        let start = Instant::default();
         let bytes = query("social.example.", RecordType::A).to_vec().unwrap();
         let mut ask = |now, last| summary(responder.udp(now, IpAddr::from([198, 51, 100, last]), &bytes));
         let responses: Vec<_> = (0..250).map(|last| ask(start, last)).collect();
@@ -104,8 +105,11 @@ mod tests {
 
     #[test]
     fn a_response_that_exceeds_the_datagram_size_is_truncated() {
-        let (mut responder, mut request) = (responder(40), query("social.example.", RecordType::A));
-        let (now, from, plain) = (Instant::default(), ip("198.51.100.1"), request.to_vec().unwrap());
+        let mut responder = responder(40);
+        let mut request = query("social.example.", RecordType::A);
+        let now = Instant::default();
+        let from = ip("198.51.100.1");
+        let plain = request.to_vec().unwrap();
         assert_eq!(summary(responder.udp(now, from, &plain)), Some((0, true)));
         assert_eq!(summary(responder.tcp(&plain)), Some((40, false)));
         request.edns.insert(Edns::new()).set_max_payload(4_096);
@@ -114,7 +118,8 @@ mod tests {
 
     #[test]
     fn the_question_keeps_its_case_and_only_queries_get_a_response() {
-        let (responder, bytes) = (responder(1), query("sOCial.exAMple.", RecordType::A).to_vec().unwrap());
+        let responder = responder(1);
+        let bytes = query("sOCial.exAMple.", RecordType::A).to_vec().unwrap();
         let response = responder.tcp(&bytes).unwrap();
         assert_eq!(response[12..bytes.len()], bytes[12..]);
         assert_eq!(responder.tcp(&response), None);

@@ -46,7 +46,8 @@ impl Sockets {
             socket.bind(&addr.into())?;
             io::Result::Ok(socket)
         };
-        let (udp, tcp) = (bind(Type::DGRAM)?, bind(Type::STREAM)?);
+        let udp = bind(Type::DGRAM)?;
+        let tcp = bind(Type::STREAM)?;
         tcp.listen(128)?;
         Ok(Self { udp: UdpSocket::from_std(udp.into())?, tcp: TcpListener::from_std(tcp.into())? })
     }
@@ -57,7 +58,8 @@ impl Sockets {
     }
 
     async fn serve_udp(&self, responder: &Mutex<Responder>) {
-        let (start, mut buffer) = (Instant::now(), vec![0; usize::from(UDP_BYTES_MAX)]);
+        let start = Instant::now();
+        let mut buffer = vec![0; usize::from(UDP_BYTES_MAX)];
         loop {
             let Ok((length, from)) = self.udp.recv_from(&mut buffer).await else {
                 sleep(ERROR_PAUSE).await;

@@ -116,7 +116,8 @@ impl Zone {
     }
 
     fn look_up(&self, query: &Query, gateways: &[IpAddr], response: &mut Message) -> ResponseCode {
-        let (name, kind) = (query.name(), query.query_type());
+        let name = query.name();
+        let kind = query.query_type();
         let mut records: Vec<Record> = if *name == self.name {
             if gateways.is_empty() && matches!(kind, RecordType::A | RecordType::AAAA) {
                 // A resolver would cache an empty response. After a failure it asks another host, which may know better.

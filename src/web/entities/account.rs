@@ -15,7 +15,6 @@ use crate::entities::{emoji, remote, role};
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
-use gaggle_base::id::UserId;
 pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::{Part, Syntax};
 pub use gaggle_client::v2::Preferences;
@@ -204,7 +203,8 @@ fn with_remote_fields<'a>(local: Entity<'a>, profile: &Profile, of: &RemoteProfi
 
 fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity<'a> {
     let Profile { user, name, display_name, about, last_post, posts, following, followers, locked, .. } = profile;
-    let (id, name) = (ids::of_user(*user), handle(name));
+    let id = ids::of_user(*user);
+    let name = handle(name);
     let url = format!("{base}/@{name}");
     let uploaded = |picture: Option<&MediaFiles>| original_url(picture?, *user, base);
     // Only an animation has a preview.

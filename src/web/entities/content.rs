@@ -95,7 +95,8 @@ impl<'a> Renderer<'a> {
     /// Text without links. The rules for parsing leave `@name@domain` in it.
     fn plain(&self, text: &str) -> maud::Markup {
         let Some(resolve) = self.resolve_remote else { return Text(text).render() };
-        let (mut html, mut from) = (String::new(), 0);
+        let mut html = String::new();
+        let mut from = 0;
         for range in remote_mentions(text) {
             let handle = &text[range.start + 1..range.end];
             if let Some((url, (name, _))) = resolve(handle).zip(handle.split_once('@')) {

@@ -90,7 +90,9 @@ pub fn notification<'a>(one: &'a Notification, accounts: &'a Accounts, base: &st
 /// The post of a notification as timelines have it, so that both share its cached status.
 pub fn listed_post(one: &Notification) -> Option<PostView> {
     let mut post = one.post.clone()?;
-    (post.timestamp.hlc, post.details.boosted_by, post.details.boost_visibility) = (post.details.created, None, None);
+    post.timestamp.hlc = post.details.created;
+    post.details.boosted_by = None;
+    post.details.boost_visibility = None;
     Some(post)
 }
 
@@ -109,7 +111,8 @@ pub fn with_status<'a, S>(one: &Notification, accounts: &'a Accounts, status: Op
 
 /// The key of a notification's group.
 pub fn group_key(one: &Notification) -> String {
-    let (kind, span) = (type_name(one), one.timestamp.hlc.wall().0 / SPAN_US);
+    let kind = type_name(one);
+    let span = one.timestamp.hlc.wall().0 / SPAN_US;
     match (one.kind, &one.post) {
         (NotificationKind::Follow, _) => format!("{kind}-{span}"),
         (NotificationKind::Site, _) if sign_ups(one).is_some() => format!("{kind}-{span}"),

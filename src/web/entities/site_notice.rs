@@ -38,7 +38,8 @@ pub fn details(one: &Notification, accounts: &Accounts) -> Option<Map<String, Va
             return warning(id, json!(action), text, Some(posts.iter().copied().map(ids::of_timestamp).collect()));
         }
         Subject::Report { .. } => {
-            let ((filed, report, posts), target) = (notice.report.as_ref()?, named(accounts, &notice.about)?);
+            let (filed, report, posts) = notice.report.as_ref()?;
+            let target = named(accounts, &notice.about)?;
             let mut entity = own_report(*filed, one.created_at(), report, posts, &json!(target.json));
             entity["action_taken"] = (!notice.is_open).into();
             ("report", entity)

@@ -123,7 +123,8 @@ pub fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Opt
     let original = original(post, accounts, base)?;
     let Some(booster) = &post.details.boosted_by else { return Some(original) };
     let id = ids::of_timestamp(post.timestamp.hlc);
-    let (url, account) = (format!("{base}/@{}/{id}", handle(booster)), named(accounts, booster)?);
+    let url = format!("{base}/@{}/{id}", handle(booster));
+    let account = named(accounts, booster)?;
     Some(Status {
         created_at: wall_time(post.listed_at()),
         // A name can change, and other servers must be able to rely on the URI.
@@ -152,18 +153,21 @@ pub fn status<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Opt
 
 /// The status of the post itself, even if it was delivered as a boost.
 pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> Option<Status<'a>> {
-    let (details, how) = (&post.details, post.details.presentation.as_deref());
+    let details = &post.details;
+    let how = post.details.presentation.as_deref();
     let id = ids::of_timestamp(details.created);
     let tags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
     let tags = tags.map(|name| Tag { url: format!("{base}/tags/{name}"), name }).collect();
     let mention = |name: &String| {
         let user = named(accounts, name)?;
-        let (profile, url) = (&user.profile, page_url(&user.profile, base));
+        let profile = &user.profile;
+        let url = page_url(&user.profile, base);
         Some(Mention { id: user.id(), username: username(profile), url, acct: acct(profile) })
     };
     let author = named(accounts, &post.author)?;
     let spoiler_text = post.warning().unwrap_or_default();
-    let (mut content, remote) = (text_as_html(post, accounts, base), details.remote());
+    let mut content = text_as_html(post, accounts, base);
+    let remote = details.remote();
     if let Some(quoted) = post.quoted().filter(|_| remote.is_none()) {
         // For apps without quotes. Others hide a paragraph of this class.
         let link = url(quoted, base);
@@ -213,7 +217,8 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
 
 /// The text of a post as HTML, without a link to what it quotes.
 pub(crate) fn text_as_html(post: &PostView, accounts: &Accounts, base: &str) -> String {
-    let (details, syntax) = (&post.details, post.details.syntax.unwrap_or_default());
+    let details = &post.details;
+    let syntax = post.details.syntax.unwrap_or_default();
     match details.remote() {
         // Its text stands in for HTML of which a part is missing.
         Some(remote) if remote.uri.is_empty() => return Renderer::new(base, syntax, &|_| None).paragraphs(&post.text),

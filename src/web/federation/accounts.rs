@@ -126,7 +126,8 @@ pub(super) async fn store_with(
     source: Source,
     details: Option<RemoteDetails>,
 ) -> ApiResult<Remote> {
-    let (site, uri) = (fetcher.site, actor.id.as_str());
+    let site = fetcher.site;
+    let uri = actor.id.as_str();
     site.check(&actor.id)?;
     let earlier_handle = stored(site, uri).await?.map(|before| before.actor.handle);
     let handle = handle(fetcher, actor, earlier_handle.as_deref()).await?;

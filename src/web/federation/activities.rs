@@ -163,7 +163,8 @@ pub(super) async fn post(
     via: Via,
     knowledge: Knowledge,
 ) -> ApiResult<Applied> {
-    let (site, mut known) = (fetcher.site, posts::references(fetcher.site, note).await?);
+    let site = fetcher.site;
+    let mut known = posts::references(fetcher.site, note).await?;
     if let Some(option) = note.vote() {
         let poll = known.parent.filter(|_| note.in_reply_to.as_ref().is_some_and(|uri| site.is_local(uri)));
         let Some(poll) = poll else { return Ok(Applied::Unknown) };
@@ -283,7 +284,8 @@ async fn pin(fetcher: &mut Fetcher<'_>, sender: &Remote, kind: &Kind, object: &U
 /// Makes an account's local followers follow its successor, if the successor lists it as an alias. A retry continues an
 /// interrupted move.
 async fn move_followers(fetcher: &mut Fetcher<'_>, from: &Url, to: &Url) -> ApiResult<()> {
-    let (site, old) = (fetcher.site, accounts::refresh(fetcher, from).await?);
+    let site = fetcher.site;
+    let old = accounts::refresh(fetcher, from).await?;
     let new = match site.client.lookup_uri(to.as_str()).await?.and_then(Object::into_account) {
         Some(user) if site.is_local(to) => site.client.account_state(user).await?.ok_or_else(ApiError::not_found)?,
         Some(_) | None => moves::with_aliases(fetcher, to).await?,

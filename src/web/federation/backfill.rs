@@ -130,7 +130,8 @@ where
         return false;
     }
     let first_page = Arc::new(Notify::new());
-    let (work, ended) = (Box::pin(work(site, Arc::clone(&first_page))), Arc::clone(&first_page));
+    let work = Box::pin(work(site, Arc::clone(&first_page)));
+    let ended = Arc::clone(&first_page);
     caller.gateway.tasks.spawn(async move {
         if let Err(error) = work.await {
             tracing::debug!(error = error.message(), "cannot fetch a profile or a thread");

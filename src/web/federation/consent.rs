@@ -91,7 +91,8 @@ pub(super) async fn apply_response(
     object: &Reference,
 ) -> ApiResult<()> {
     let Some(uri) = object.id().map(Url::as_str).filter(|_| sender.has_full_federation()) else { return Ok(()) };
-    let (local, is_accept) = (|uri| Object::of_local_uri(site.base(), uri), matches!(response.kind, Kind::Accept(_)));
+    let local = |uri| Object::of_local_uri(site.base(), uri);
+    let is_accept = matches!(response.kind, Kind::Accept(_));
     if let Some((actor, id)) = uri.split_once("/announces/").or_else(|| uri.split_once("/likes/")) {
         let (Some(Object::Account(user)), Ok(id), false) = (local(actor), id.parse(), is_accept) else { return Ok(()) };
         let op = site.client.read(reads::federation::retraction(user, sender.user, id)).await?;

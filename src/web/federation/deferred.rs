@@ -45,7 +45,8 @@ pub(super) async fn try_store(
     document: &[u8],
     reached: &Reached,
 ) -> ApiResult<bool> {
-    let (uri, hosts) = (&signer.actor.uri, reached.missing().map(|host| host.to_string()).collect());
+    let uri = &signer.actor.uri;
+    let hosts = reached.missing().map(|host| host.to_string()).collect();
     let body = if site.client.supports(capability::DEFERRED_CONTEXT).await? {
         tagged::encode(&DeferredActivity { signer: uri.clone(), hosts, document: document.to_vec() })
     } else if signer.has_recovery() && uri == activity.actor.as_str() {

@@ -150,7 +150,8 @@ impl Worker for Delivery {
 impl Sender {
     async fn load(site: Site) -> ApiResult<Self> {
         let statuses = site.client.records::<ServerStatus>().await?.into_iter().map(|stored| stored.value);
-        let (deliveries, now) = (Deliveries::new(site.now(), statuses), Instant::now());
+        let deliveries = Deliveries::new(site.now(), statuses);
+        let now = Instant::now();
         Ok(Self {
             site,
             deliveries,
@@ -175,7 +176,8 @@ impl Sender {
                 self.next_rescan = Instant::now() + RESCAN_PAUSE;
             }
         }
-        let (mut added, mut settled) = (0, BTreeMap::new());
+        let mut added = 0;
+        let mut settled = BTreeMap::new();
         loop {
             let Page { items, next } = self.site.client.read(reads::federation::outbox(after)).await?;
             let mut lookups = Vec::new();
@@ -231,7 +233,8 @@ impl Sender {
             let mut space = limits::CLIENT_BODY_BYTES_MAX / 2;
             let fitting =
                 progress.iter().take_while(|one| space.checked_sub(one.bytes()).map(|left| space = left).is_some());
-            let (all, count) = (progress.len(), fitting.count().max(1));
+            let all = progress.len();
+            let count = fitting.count().max(1);
             progress.truncate(count);
             if !progress.is_empty() {
                 self.site.client.write_all(progress.iter().flat_map(Progress::operations).collect()).await?;
@@ -283,14 +286,16 @@ impl Sender {
 
     fn start_attempts(&mut self) {
         while let Some((server, key)) = self.deliveries.poll_send(self.site.now()) {
-            let (site, outgoing) = (self.site.clone(), self.deliveries.get(key).cloned());
+            let site = self.site.clone();
+            let outgoing = self.deliveries.get(key).cloned();
             let shared = self.prepared.entry(key).or_insert_with(Shared::new);
             // A further attempt at the same server reads the state again.
             if shared.servers.contains(&server) {
                 *shared = Shared::new();
             }
             shared.servers.insert(server);
-            let (prepared, may_wait) = (Arc::clone(&shared.prepared), self.rules_changed.elapsed() < UNBLOCK_WAIT);
+            let prepared = Arc::clone(&shared.prepared);
+            let may_wait = self.rules_changed.elapsed() < UNBLOCK_WAIT;
             self.attempts.spawn(async move {
                 let Some(outgoing) = outgoing else { return (server, None, Attempt::Skipped) };
                 let Ok(prepared) = prepared.get_or_try_init(|| prepare(&site, key, &outgoing)).await else {
@@ -341,9 +346,11 @@ async fn prepare(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Pre
 async fn attempt(site: &Site, outgoing: &Outgoing, prepared: &Prepared, server: ServerId) -> Attempt {
     let digest = prepared.followers.as_ref().map(|all| all.get(&server).copied().unwrap_or_default());
     let summary = digest.and_then(|digest| followers::summary(site, outgoing.actor, digest));
-    let (actor, mut result) = (envelopes::actor(site, outgoing), Attempt::Skipped);
+    let actor = envelopes::actor(site, outgoing);
+    let mut result = Attempt::Skipped;
     let terms = Terms { summary, importance: Importance::of(&outgoing.activity) };
-    let (inboxes, mut missing) = (prepared.servers.get(&server).map_or(&[][..], |to| to.inboxes.as_slice()), None);
+    let inboxes = prepared.servers.get(&server).map_or(&[][..], |to| to.inboxes.as_slice());
+    let mut missing = None;
     for inbox in inboxes {
         for body in &prepared.bodies {
             match post(site, &actor, inbox, body, &terms).await {

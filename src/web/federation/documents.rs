@@ -23,12 +23,14 @@ use gaggle_federation::{PUBLIC, authority};
 pub(super) const SERVER_NAME: &str = "gaggle.site";
 
 fn base_actor(site: &Site, id: String, inbox: String, outbox: String) -> LocalActor {
-    let (shared_inbox, public_pem) = (format!("{}/inbox", site.base()), site.identity.public_pem.clone());
+    let shared_inbox = format!("{}/inbox", site.base());
+    let public_pem = site.identity.public_pem.clone();
     LocalActor { key_id: key_id(&id), id, inbox, outbox, shared_inbox, public_pem, ..LocalActor::default() }
 }
 
 pub(super) fn server_actor(site: &Site) -> Json {
-    let (id, inbox) = (site.server_actor(), format!("{}/inbox", site.base()));
+    let id = site.server_actor();
+    let inbox = format!("{}/inbox", site.base());
     outgoing::actor(&LocalActor {
         kind: ActorType::Application,
         username: SERVER_NAME.to_owned(),
@@ -48,7 +50,8 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_sus
     if *is_suspended {
         return outgoing::actor(&LocalActor { suspended: true, locked: true, ..bare });
     }
-    let (preferences, pictures) = (Preferences::of(profile), site.gateway.site().await);
+    let preferences = Preferences::of(profile);
+    let pictures = site.gateway.site().await;
     // The entity has the bio and the fields as HTML.
     let entity = account(profile, site.base(), &pictures);
     let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
@@ -88,7 +91,8 @@ fn emojis(entities: &[Json]) -> Vec<LocalEmoji> {
 
 /// The `to` and `cc` of something with this visibility.
 pub(super) fn addressing(site: &Site, author: UserId, visibility: Visibility, others: Vec<String>) -> [Vec<String>; 2] {
-    let (public, followers) = (vec![PUBLIC.to_owned()], vec![site.collection(author, "followers")]);
+    let public = vec![PUBLIC.to_owned()];
+    let followers = vec![site.collection(author, "followers")];
     match visibility {
         Visibility::Public => [public, [followers, others].concat()],
         Visibility::Unlisted => [followers, [public, others].concat()],
@@ -99,7 +103,9 @@ pub(super) fn addressing(site: &Site, author: UserId, visibility: Visibility, ot
 
 /// A federated post.
 pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
-    let (base, details, how) = (site.base(), &post.details, post.details.presentation.as_deref());
+    let base = site.base();
+    let details = &post.details;
+    let how = post.details.presentation.as_deref();
     let mut names = status::names([post]);
     // Other servers notify only those whom a post mentions.
     let parent_author = details.reply_to.as_ref().map(|parent| parent.author).filter(|author| *author != details.user);
@@ -127,7 +133,8 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
     let parent = details.reply_to.iter().cloned().map(Object::Post).collect();
     let parent = site.client.read(reads::federation::uris(parent)).await?;
     let hashtags = tag::of_post(post).into_iter().take(limits::POST_TOPICS_MAX);
-    let (pictures, id) = (site.gateway.site().await, post.post_id());
+    let pictures = site.gateway.site().await;
+    let id = post.post_id();
     let options = details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str);
     let used =
         emoji::used_in([post.warning().unwrap_or_default(), &post.text].into_iter().chain(options), &pictures, base);

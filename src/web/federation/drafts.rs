@@ -146,7 +146,8 @@ fn plain_text(note: &Note, warning: &str, space: usize) -> Option<PostText> {
     let chars = limits::POST_CHARS_MAX - warning.chars().count();
     let bytes = space.min(limits::REMOTE_TEXT_BYTES_MAX) - warning.len();
     let missing = |text: &str| {
-        let (text, mut tags) = (text.to_lowercase(), String::new());
+        let text = text.to_lowercase();
+        let mut tags = String::new();
         let all = note.hashtags.iter().filter_map(|tag| Hashtag::fold(tag).parse::<Hashtag>().ok());
         for tag in all.map(|tag| format!("#{tag}")).filter(|tag| !text.contains(tag)) {
             if tags.len() + tag.len() < HASHTAG_BYTES_MAX {

@@ -61,7 +61,8 @@ impl Envelope<'_> {
     }
 
     async fn documents(&self) -> ApiResult<Vec<Json>> {
-        let (site, user) = (self.site, self.outgoing.actor);
+        let site = self.site;
+        let user = self.outgoing.actor;
         let uri = |post| Json::from(post_uri(site.base(), post));
         let with_target = |mut activity: Json, target: String| {
             activity["target"] = target.into();
@@ -134,7 +135,8 @@ impl Envelope<'_> {
         let visibility = if visibility.is_restricted() { visibility } else { Visibility::Public };
         let [to, cc] = documents::addressing(self.site, post.author, visibility, self.addressed().await?);
         let mut tombstone = outgoing::tombstone(&post_uri(self.site.base(), post));
-        (tombstone["to"], tombstone["cc"]) = (to.clone().into(), cc.clone().into());
+        tombstone["to"] = to.clone().into();
+        tombstone["cc"] = cc.clone().into();
         Ok(outgoing::activity("Delete", &self.id("Delete", self.key), &self.actor, tombstone, &to, &cc))
     }
 
@@ -147,7 +149,8 @@ impl Envelope<'_> {
         &self,
         QuoteDecision { request, quoting, quoted, stamp }: &QuoteDecision,
     ) -> ApiResult<Json> {
-        let (to, kind) = (self.addressed().await?, if stamp.is_some() { "Accept" } else { "Reject" });
+        let to = self.addressed().await?;
+        let kind = if stamp.is_some() { "Accept" } else { "Reject" };
         let request =
             outgoing::quote_request(request, to.first().map_or("", String::as_str), quoting.as_str().into(), quoted);
         let mut decision = outgoing::activity(kind, &self.id(kind, self.key), &self.actor, request, &to, &[]);
@@ -164,7 +167,8 @@ impl Envelope<'_> {
             Toggle::Like(post) => ("Like", Object::Post(post.clone()), post.author),
             Toggle::Boost(post) => ("Announce", Object::Post(post.clone()), post.author),
         };
-        let (client, user) = (&self.site.client, self.outgoing.actor);
+        let client = &self.site.client;
+        let user = self.outgoing.actor;
         let (Some(object), Some(owner)) = (client.uri_of(object).await?, client.uri_of(Object::Account(owner)).await?)
         else {
             return Ok(None);
@@ -222,7 +226,8 @@ impl Envelope<'_> {
         let (Some(poll), Some(federated)) = (details.poll, details.federated) else { return Ok(Vec::new()) };
         let names = federated.remote.and_then(|content| content.option_names).unwrap_or(poll.poll.options);
         let vote = |choice: &u32| {
-            let (id, option) = (format!("{}-{choice}", self.id("Vote", self.key)), names.get(to_usize(*choice))?);
+            let id = format!("{}-{choice}", self.id("Vote", self.key));
+            let option = names.get(to_usize(*choice))?;
             let note = outgoing::vote(&id, &self.actor, &federated.uri, &author, option);
             Some(outgoing::activity(
                 "Create",

@@ -169,7 +169,8 @@ impl<'a> Fetcher<'a> {
 
     /// Follows redirects itself, because each hop has a signature and a domain of its own.
     pub(super) async fn get(&mut self, url: &Url, accept: &'static str) -> ApiResult<Fetched> {
-        let (site, mut url) = (self.site, url.clone());
+        let site = self.site;
+        let mut url = url.clone();
         for _ in 0..=REDIRECTS_MAX {
             url.set_fragment(None);
             self.local_target = site.is_local(&url).then(|| url.clone());

@@ -36,7 +36,8 @@ pub(super) const PARTIAL: &str = "followers_synchronization";
 
 /// An account's followers on other servers than its own, by their URIs; `None` if the primary is too old to list them.
 async fn stored(site: &Site, user: UserId) -> ApiResult<Option<BTreeMap<String, Follower>>> {
-    let (mut all, mut after) = (BTreeMap::new(), None);
+    let mut all = BTreeMap::new();
+    let mut after = None;
     loop {
         let response = site.client.read(reads::federation::followers(user, after)).await;
         let Some(page) = if_upgraded(response)? else { return Ok(None) };
@@ -88,7 +89,8 @@ pub(super) fn summary(site: &Site, user: UserId, digest: Digest) -> Option<Summa
 
 /// A local account's followers at the server of `reader`. It is one page, because older Mastodon reads no second one.
 pub(super) async fn partial(site: &Site, user: UserId, reader: &Remote) -> ApiResult<Json> {
-    let (followers, server) = (agreed(site, user).await?, server_of(&reader.actor.uri));
+    let followers = agreed(site, user).await?;
+    let server = server_of(&reader.actor.uri);
     let items = approved(&followers).filter(|uri| server_of(uri) == server).map(Json::from).collect();
     Ok(outgoing::inline_collection(&site.collection(user, PARTIAL), items))
 }
@@ -117,7 +119,8 @@ async fn adopt(site: Site, followee: UserId, client: Client, summary: Summary) -
         return Ok(());
     }
     let listed = fetch(&site, &summary.url).await?;
-    let (is_whole, now) = (Digest::of(&listed) == summary.digest, agreed(&site, followee).await?);
+    let is_whole = Digest::of(&listed) == summary.digest;
+    let now = agreed(&site, followee).await?;
     for (uri, follower) in &now {
         let received = match (follower.is_pending, listed.contains(uri)) {
             _ if before.get(uri) != Some(follower) => continue,
@@ -146,8 +149,9 @@ async fn adopt(site: Site, followee: UserId, client: Client, summary: Summary) -
 
 /// The items of all pages of a list. The bounds of the fetcher end one that is endless.
 async fn fetch(site: &Site, first: &Url) -> ApiResult<BTreeSet<String>> {
-    let (mut fetcher, mut all, mut next) =
-        (Fetcher::within(site, Bounds::SINGLE), BTreeSet::new(), Some(first.clone()));
+    let mut fetcher = Fetcher::within(site, Bounds::SINGLE);
+    let mut all = BTreeSet::new();
+    let mut next = Some(first.clone());
     let invalid = || ApiError::unprocessable(format!("{first} is not a list of that server's followers"));
     while let Some(url) = next {
         if !same_origin(&url, first) {

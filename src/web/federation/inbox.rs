@@ -28,7 +28,8 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn receive(State(gateway): State<Arc<Gateway>>, request: Request) -> ApiResult {
-    let (site, (parts, body)) = (Site::required(&gateway).await?, request.into_parts());
+    let site = Site::required(&gateway).await?;
+    let (parts, body) = request.into_parts();
     let body = to_bytes(body, DOCUMENT_BYTES_MAX).await.map_err(ApiError::bad_request)?;
     match Box::pin(accept(&site, &parts, body)).await {
         Ok(()) => Ok(StatusCode::ACCEPTED.into_response()),

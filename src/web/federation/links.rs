@@ -33,10 +33,8 @@ pub fn verify_local(gateway: &Arc<Gateway>, profile: Profile) {
 }
 
 async fn store(site: &Site, profile: Profile) -> ApiResult<()> {
-    let (own, before) = (
-        [page_url(&profile, site.base()), site.account_uri(profile.user)],
-        profile.verified_links.as_deref().unwrap_or_default(),
-    );
+    let own = [page_url(&profile, site.base()), site.account_uri(profile.user)];
+    let before = profile.verified_links.as_deref().unwrap_or_default();
     let links = verified(site, field_links(&profile), &own, before).await;
     if links != before {
         site.client

@@ -33,7 +33,8 @@ pub(super) async fn with_aliases(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiRes
 async fn only_follows(site: &Site, old: UserId, new: UserId) -> ApiResult<()> {
     let actor = site.client.account_state(old).await?.and_then(|state| state.actor);
     let reader = actor.map_or_else(|| site.client.as_account(old), |actor| site.client.as_remote(&actor.uri));
-    let (followers, mut before) = (Related::To(format!("~{old}"), Collection::Follow), None);
+    let followers = Related::To(format!("~{old}"), Collection::Follow);
+    let mut before = None;
     loop {
         let page = reader.profiles(Query::new_related(followers.clone(), before, PAGE)).await?;
         let Some(last) = page.last() else { return Ok(()) };

@@ -34,7 +34,8 @@ pub(super) async fn refresh(site: &Site, uri: &Url, profile: &Profile) -> ApiRes
     let actor = accounts::fetch(fetcher, uri).await?;
     let before = profile.remote.as_ref().and_then(|remote| remote.details.clone()).unwrap_or_default();
     let open = |collection: &Option<Url>| {
-        let (mut fetcher, collection) = (fetcher.hurried(COUNT_WAIT), collection.clone());
+        let mut fetcher = fetcher.hurried(COUNT_WAIT);
+        let collection = collection.clone();
         async move { fetcher.page(&Reference::Link(collection.ok_or_else(ApiError::not_found)?), uri).await }
     };
 
@@ -96,7 +97,9 @@ async fn store_pages(
     before: Option<Wall>,
     wanted: usize,
 ) -> ApiResult<(Vec<PostId>, Option<Url>)> {
-    let (mut next, mut found, mut missing) = (Some(Reference::Link(start.clone())), Vec::new(), Vec::new());
+    let mut next = Some(Reference::Link(start.clone()));
+    let mut found = Vec::new();
+    let mut missing = Vec::new();
     for _ in 0..PAGES_MAX {
         let Some(page) = next.as_ref().filter(|_| found.len() < wanted) else { break };
         let page = match fetcher.page(page, &start).await {

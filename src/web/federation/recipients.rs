@@ -36,7 +36,8 @@ fn is_account_blocked(site: &Site, (uri, handle): &(String, String)) -> bool {
 
 /// The servers that get an activity, now or when their block ends.
 pub(super) async fn of(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<ServerId, Destination>> {
-    let (mut all, mut after) = (BTreeMap::new(), None);
+    let mut all = BTreeMap::new();
+    let mut after = None;
     loop {
         let Page { items, next } = page(site, outgoing, after).await?;
         for Recipient { inbox, blocked } in items {

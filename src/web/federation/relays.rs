@@ -74,8 +74,9 @@ impl Worker for Subscriptions {
 
 /// Mastodon follows the public collection at a relay's inbox, and Pleroma follows its actor. Relays expect either.
 async fn send(site: &Site, relay: &Relay) -> ApiResult<()> {
-    let (url, actor, id) =
-        (relay.url.parse::<Url>().map_err(ApiError::invalid)?, site.server_actor(), follow_id(site, relay));
+    let url = relay.url.parse::<Url>().map_err(ApiError::invalid)?;
+    let actor = site.server_actor();
+    let id = follow_id(site, relay);
     let (inbox, object) = if relay.names_inbox() {
         (url, PUBLIC.to_owned())
     } else {

@@ -55,7 +55,8 @@ impl Worker for Replay {
     const TASK: &str = "apply deferred activities";
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
-        let ((hosts, added), now) = (changes().await, Instant::now());
+        let (hosts, added) = changes().await;
+        let now = Instant::now();
         if hosts != self.seen.0 {
             self.retry = PAUSE;
         } else if self.next.is_some_and(|(soonest, due)| now < due && (added == self.seen.1 || now < soonest)) {
@@ -65,7 +66,8 @@ impl Worker for Replay {
         // The first barrier brings the additions. The second brings what any host wrote before they arrived.
         let first = site.client.wait_at(Barrier::CURRENT).await?;
         let waiting = deferred::all(&site).await?;
-        let (reached, lifetime) = (site.client.wait_at(Barrier::HERE).await?, deferred::usage(&waiting).lifetime());
+        let reached = site.client.wait_at(Barrier::HERE).await?;
+        let lifetime = deferred::usage(&waiting).lifetime();
         let is_settled = first == reached && hosts.iter().all(|host| reached.hosts.contains(host));
         let pass = Pass { site, reached, time: LocalStatus::get().expiry_time().await };
         let is_done = Box::pin(pass.run(waiting, &mut self.attempts)).await? && is_settled;
@@ -87,7 +89,9 @@ struct Pass {
 impl Pass {
     /// Returns whether no activity has failed. One that fails stays in the queue, and holds back no other.
     async fn run(&self, waiting: Vec<Deferred>, attempts: &mut Attempts) -> ApiResult<bool> {
-        let (mut left, mut finished, mut is_done) = (waiting.len() as u64, Vec::new(), true);
+        let mut left = waiting.len() as u64;
+        let mut finished = Vec::new();
+        let mut is_done = true;
         for one in waiting {
             match self.is_finished(&one, attempts).await {
                 Ok(true) => {

@@ -37,7 +37,8 @@ pub(super) async fn of(site: &Site, sender: &Remote, objects: &[Url], comment: &
         Object::Account(user) => *user,
         Object::Post(post) => post.author,
     };
-    let (mut posts, mut addressed) = (Vec::new(), BTreeSet::new());
+    let mut posts = Vec::new();
+    let mut addressed = BTreeSet::new();
     for post in found.iter().flatten().cloned().filter_map(Object::into_post).filter(|post| post.author == account) {
         let reader = match sender.supports(capability::REMOTE_AUDIENCES) {
             true => site.client.read(reads::federation::reader_at_server(sender.user, post.clone())).await?,

@@ -16,7 +16,8 @@ use gaggle_federation::Actor;
 
 /// Applies the rules to all remote accounts.
 pub(super) async fn apply_to_all(site: &Site) -> ApiResult<()> {
-    let (mut after, mut may_be_unconfirmed) = (None, false);
+    let mut after = None;
+    let mut may_be_unconfirmed = false;
     loop {
         let page = site.client.read(reads::federation::remote_accounts(after)).await?;
         for account in &page.items {
@@ -58,8 +59,10 @@ async fn confirm(site: &Site) -> ApiResult<()> {
 
 /// Applies the rules to an account that has just been stored.
 pub(super) async fn apply_to_new(site: &Site, actor: &Actor, handle: String) -> ApiResult<()> {
-    let (uri, off) = (actor.id.to_string(), SanctionState::Off);
-    let (user, suspended_at_origin) = (remote_id(&uri), actor.suspended.then_some(true));
+    let uri = actor.id.to_string();
+    let off = SanctionState::Off;
+    let user = remote_id(&uri);
+    let suspended_at_origin = actor.suspended.then_some(true);
     let account = RemoteAccount {
         user,
         uri,

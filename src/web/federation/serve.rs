@@ -72,8 +72,8 @@ struct Reader {
 
 impl Reader {
     async fn of(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult<Self> {
-        let (site, addr) =
-            (Site::required(gateway).await?, address(&parts.extensions, &parts.headers, &gateway.topology.web));
+        let site = Site::required(gateway).await?;
+        let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
         gateway.rate_limits.request(Principal::Address(addr))?;
         let is_public = gateway.topology.readers == Readers::Everybody && !site.federation.config.is_allow_list;
         let signer = async {
@@ -132,7 +132,8 @@ impl Reader {
 }
 
 async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
-    let (reader, path) = (Reader::of(gateway, parts).await?, parts.uri.path().replace("%7E", "~").replace("%7e", "~"));
+    let reader = Reader::of(gateway, parts).await?;
+    let path = parts.uri.path().replace("%7E", "~").replace("%7e", "~");
     let site = &reader.site;
     let post = match reader.named(&path).await {
         Ok(Object::Account(user)) => return Ok(respond(documents::actor(site, &reader.account(user).await?).await)),
@@ -149,11 +150,13 @@ async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
 /// The document of a post. Like its `Create`, it names a followers-only parent by the same author, because a server that
 /// holds that parent may fetch the reply as an actor that cannot read it.
 async fn note_in_thread(site: &Site, post: &PostView) -> ApiResult<outgoing::LocalNote> {
-    let (mut note, author) = (documents::note(site, post).await?, post.details.user);
+    let mut note = documents::note(site, post).await?;
+    let author = post.details.user;
     if note.in_reply_to.is_none() {
         let parent = site.client.federated_post(author, post.post_id()).await?.and_then(|own| own.details.reply_to);
         if let Some(parent) = parent.filter(|parent| parent.author == author) {
-            let (uri, view) = (post_uri(site.base(), &parent), site.client.federated_post(author, parent).await?);
+            let uri = post_uri(site.base(), &parent);
+            let view = site.client.federated_post(author, parent).await?;
             note.in_reply_to = view.is_some_and(|view| view.visibility() == Visibility::Private).then_some(uri);
         }
     }
@@ -170,12 +173,15 @@ async fn collection(
     Path((user, name)): Path<(String, String)>,
     parts: Parts,
 ) -> ApiResult {
-    let (reader, user) = (Reader::of(&gateway, &parts).await?, user.parse().map_err(|_| ApiError::not_found())?);
-    let (site, AccountState { profile, is_suspended, .. }) = (&reader.site, reader.account(user).await?);
+    let reader = Reader::of(&gateway, &parts).await?;
+    let user = user.parse().map_err(|_| ApiError::not_found())?;
+    let site = &reader.site;
+    let AccountState { profile, is_suspended, .. } = reader.account(user).await?;
     if is_suspended {
         return Err(ApiError::new(StatusCode::FORBIDDEN, "This account is suspended"));
     }
-    let (id, by) = (site.collection(user, &name), format!("~{user}"));
+    let id = site.collection(user, &name);
+    let by = format!("~{user}");
     let before = parts.uri.query().and_then(|query| query.strip_prefix("before=")).map(|id| id.parse().ok().map(Hlc));
     let (timeline, before) = match (name.as_str(), before) {
         ("followers", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.followers.into(), None))),
@@ -195,7 +201,8 @@ async fn collection(
         ("featured", _) => (Timeline::PinnedBy(by), None),
         (_, _) => return Err(ApiError::not_found()),
     };
-    let (posts, mut notes) = (reader.page(timeline, before, PAGE_POSTS).await?, Vec::new());
+    let posts = reader.page(timeline, before, PAGE_POSTS).await?;
+    let mut notes = Vec::new();
     for post in posts.iter().filter(|post| is_listed(post)) {
         notes.push(note_in_thread(site, post).await?);
     }
@@ -213,8 +220,8 @@ async fn replies(
     Path((_, slug)): Path<(String, String)>,
     parts: Parts,
 ) -> ApiResult {
-    let (reader, post) =
-        (Reader::of(&gateway, &parts).await?, PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?);
+    let reader = Reader::of(&gateway, &parts).await?;
+    let post = PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?;
     if reader.site.client.federated_post(reader.user, post.clone()).await?.is_none() {
         return Err(reader.site.no_document().await);
     }
@@ -238,8 +245,8 @@ async fn stamp(
     Path((user, slug)): Path<(String, String)>,
     parts: Parts,
 ) -> ApiResult {
-    let (Reader { site, .. }, quote) =
-        (Reader::of(&gateway, &parts).await?, PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?);
+    let Reader { site, .. } = Reader::of(&gateway, &parts).await?;
+    let quote = PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?;
     let found = consent::approved_quote(&site, &quote)
         .await?
         .filter(|(_, post)| post.author.to_string() == user && post.author != quote.author);

@@ -62,7 +62,8 @@ pub(super) async fn among_stored(
 
 /// Fetches a key that is new or has changed, and returns its owner if it verifies the signature.
 pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, parts: &Parts, signature: &Signature) -> ApiResult<Remote> {
-    let (site, key) = (fetcher.site, signature.key_id());
+    let site = fetcher.site;
+    let key = signature.key_id();
     // The sender is not authenticated yet.
     let addr = address(&parts.extensions, &parts.headers, &site.gateway.topology.web);
     let _in_flight = site.gateway.rate_limits.begin(Principal::Address(addr))?;

@@ -161,7 +161,8 @@ impl Site {
         body: Option<&[u8]>,
         further: Option<(&'static str, String)>,
     ) -> ApiResult<axum::http::HeaderMap> {
-        let (key, now) = (&self.identity.key, self.now().0 / 1_000_000);
+        let key = &self.identity.key;
+        let now = self.now().0 / 1_000_000;
         let headers = gaggle_federation::signature::sign_with(key, &key_id(actor), method, url, body, now, further);
         let header = |(name, value): (&str, String)| {
             Ok((name.parse().map_err(ApiError::internal)?, value.parse().map_err(ApiError::internal)?))

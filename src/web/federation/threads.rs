@@ -62,7 +62,8 @@ struct Walk<'a> {
 
 /// Stores as many replies as a thread can show. What cannot be fetched is skipped.
 pub(super) async fn store_replies(site: &Site, root: &Note, first_page: &Notify) {
-    let (mut fetcher, mut count) = (Fetcher::within(site, Bounds::THREAD), 0);
+    let mut fetcher = Fetcher::within(site, Bounds::THREAD);
+    let mut count = 0;
     let mut walk =
         Walk { author: &root.author, waiting: BTreeMap::new(), seen: [root.id.clone()].into(), steps: 0, embedded: 0 };
     walk.add(Target::OwnPage, root.replies.clone(), &root.id);

@@ -84,7 +84,8 @@ impl Worker for Reload {
     const NEEDS: u16 = capability::FEDERATION;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
-        let (Self(federation, me), client) = (self, gateway.client());
+        let Self(federation, me) = self;
+        let client = gateway.client();
         if !federation.reload(&client).await? {
             if !is_leader(*me).await {
                 return Ok(PAUSE);
@@ -160,9 +161,11 @@ impl Worker for ApplyRules {
         let site = Site::required(gateway).await?;
         let hosts_up = LocalStatus::get().cluster().await.map_or(0, |health| health.hosts_up.len());
         if hosts_up > self.hosts_up || self.rules.as_ref() != Some(&site.rules) {
-            (self.passes, self.due) = (0, None);
+            self.passes = 0;
+            self.due = None;
         }
-        (self.rules, self.hosts_up) = (Some(Arc::clone(&site.rules)), hosts_up);
+        self.rules = Some(Arc::clone(&site.rules));
+        self.hosts_up = hosts_up;
         if self.due.is_none_or(|due| due <= Instant::now()) {
             sanctions::apply_to_all(&site).await?;
             self.due = Some(Instant::now() + *RULE_PAUSES.get(self.passes).unwrap_or(&DAY));
@@ -181,7 +184,8 @@ impl Worker for Expire {
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let site = Site::required(gateway).await?;
         let max_age = site.federation.config.post_max_age;
-        let (mut from, before) = (Some(Hlc::ZERO), Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age)));
+        let mut from = Some(Hlc::ZERO);
+        let before = Hlc::at(LocalStatus::get().expiry_time().await.cutoff(max_age));
         while let Some(start) = from {
             from = site.client.perform(Action::ExpireRemote(start, before)).await?.next;
         }

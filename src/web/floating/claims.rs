@@ -168,11 +168,15 @@ impl Claims {
 
     fn claim(&mut self, now: Instant, view: &View) {
         self.bid.claim = if view.has_majority { self.highest.saturating_add(1) } else { MINORITY_CLAIM };
-        (self.highest, self.due, self.needed_since) = (self.highest.max(self.bid.claim), Some(now), None);
+        self.highest = self.highest.max(self.bid.claim);
+        self.due = Some(now);
+        self.needed_since = None;
     }
 
     fn release(&mut self) {
-        (self.bid.claim, self.is_holder, self.due) = (0, false, None);
+        self.bid.claim = 0;
+        self.is_holder = false;
+        self.due = None;
     }
 
     /// Whether to start the command now. Call it only while none runs.
@@ -185,7 +189,8 @@ impl Claims {
     }
 
     pub(super) fn handle_success(&mut self) {
-        (self.is_holder, self.retry_pause) = (true, RETRY_PAUSE);
+        self.is_holder = true;
+        self.retry_pause = RETRY_PAUSE;
     }
 
     /// A holder keeps its claim, because an outage of the provider's API does not move the address.
@@ -235,7 +240,8 @@ mod tests {
                 let heard =
                     (0..3).filter(|other| *other != me && !self.cut.contains(&[me.min(*other), me.max(*other)]));
                 let peers: BTreeMap<_, _> = heard.map(|other| (self.all[other].me, self.all[other].bid)).collect();
-                let (priority, own) = (2 - u64::from(self.unready.contains(&me)), &mut self.all[me]);
+                let priority = 2 - u64::from(self.unready.contains(&me));
+                let own = &mut self.all[me];
                 let view = View {
                     priority,
                     hosts_up: peers.len() + 1,
@@ -266,10 +272,12 @@ mod tests {
     #[test]
     fn the_address_moves_to_each_survivor_and_not_back() {
         let mut world = World::new();
-        (world.cut, world.failing) = (vec![[0, 1], [0, 2]], vec![0]);
+        world.cut = vec![[0, 1], [0, 2]];
+        world.failing = vec![0];
         assert_eq!(world.run(2), [1]);
         world.assert_settled();
-        (world.cut, world.failing) = (vec![[0, 1], [0, 2], [1, 2]], vec![0, 1]);
+        world.cut = vec![[0, 1], [0, 2], [1, 2]];
+        world.failing = vec![0, 1];
         assert_eq!(world.run(200), [2]);
     }
 
@@ -313,7 +321,8 @@ mod tests {
             world.all[old] = Claims::new(world.all[old].me, world.now);
         }
         assert!(world.run(30).is_empty());
-        (world.cut, world.failing) = (vec![[0, 1], [0, 2]], vec![0]);
+        world.cut = vec![[0, 1], [0, 2]];
+        world.failing = vec![0];
         assert_eq!(world.run(2), [1], "from then on it is an ordinary standby");
     }
 
@@ -342,7 +351,8 @@ mod tests {
         assert_eq!(world.run(10), [2]);
         (world.unready, world.restarting) = (Vec::new(), vec![world.all[2].me]);
         world.run(1);
-        (world.all[2], world.restarting) = (Claims::new(world.all[2].me, world.now), Vec::new());
+        world.all[2] = Claims::new(world.all[2].me, world.now);
+        world.restarting = Vec::new();
         world.assert_settled();
     }
 }

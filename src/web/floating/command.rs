@@ -111,7 +111,8 @@ impl Mover {
 
     fn on_success(&mut self) {
         if !self.claims.is_holder() {
-            let (ip, host) = (self.ip, self.host);
+            let ip = self.ip;
+            let host = self.host;
             tracing::info!(%ip, "took the floating address");
             let event = Event::new(EventKind::Failover, format!("{ip} needed a holder"), format!("moved it to {host}"));
             LocalStatus::get().record(event);
@@ -155,7 +156,8 @@ async fn run(config: Failover, host: HostId, ip: IpAddr, time_max: Duration) -> 
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().map_err(|error| format!("it cannot start ({error})"))?;
     let group = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)).map(ProcessGroup);
-    let (mut errors, mut output) = (child.stderr.take().ok_or("it has no standard error")?, Vec::new());
+    let mut errors = child.stderr.take().ok_or("it has no standard error")?;
+    let mut output = Vec::new();
     let read = async {
         (&mut errors).take(OUTPUT_BYTES_MAX).read_to_end(&mut output).await?;
         tokio::io::copy(&mut errors, &mut tokio::io::sink()).await

@@ -105,7 +105,8 @@ mod tests {
             let [own, other] = [own, other].map(|ip| ip.parse::<IpAddr>().unwrap());
             // A container may have no IPv6.
             let Ok(listener) = TcpListener::bind(SocketAddr::new(own, 0)) else { continue };
-            let (addr, socket) = (listener.local_addr().unwrap(), SockRef::from(&listener));
+            let addr = listener.local_addr().unwrap();
+            let socket = SockRef::from(&listener);
             socket.attach_filter(&ignore_new_connections(other)).unwrap();
             let mut earlier = TcpStream::connect(addr).unwrap();
 

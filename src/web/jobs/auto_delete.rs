@@ -88,7 +88,9 @@ async fn tick(client: &Client, before: &Readings) -> Result<Readings, ClientErro
         if page.is_empty() {
             return Ok(readings);
         }
-        let (now, wall, mut ops) = (Instant::now(), client.cluster_time(), Vec::new());
+        let now = Instant::now();
+        let wall = client.cluster_time();
+        let mut ops = Vec::new();
         for (user, time) in page {
             let unchanged = before.get(&user).filter(|(known, _)| *known == time);
             let new = unchanged.map_or(time, |(_, since)| advance(time, now - *since, wall));

@@ -52,7 +52,8 @@ struct Runner {
 
 /// The worker that runs jobs.
 pub(super) fn worker(gateway: &Arc<Gateway>, me: ProcessId) -> impl Worker {
-    let (slots, pusher) = (Arc::new(Semaphore::new(RUNNING_MAX)), Arc::new(Pusher::new()));
+    let slots = Arc::new(Semaphore::new(RUNNING_MAX));
+    let pusher = Arc::new(Pusher::new());
     let runner = Runner { gateway: Arc::clone(gateway), me, slots, pusher };
     Jobs { runner, scheduler: Scheduler::new(Turns::new(&gateway.topology, me)), retry_pause: READ_PAUSE }
 }
@@ -67,7 +68,8 @@ impl Worker for Jobs {
     const TASK: &str = "run background jobs";
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
-        let (Self { runner, scheduler, retry_pause }, client) = (self, gateway.client());
+        let Self { runner, scheduler, retry_pause } = self;
+        let client = gateway.client();
         *retry_pause = READ_PAUSE;
         let Some(page) = if_upgraded(client.jobs(scheduler.scanned().clone()).await)? else { return Ok(READ_PAUSE) };
         if page.due.iter().chain(&page.caused).any(|job| job.task.is_irreversible()) {
@@ -118,7 +120,8 @@ impl Runner {
 
     /// The record that replaces `begun` after an attempt, unless that has succeeded.
     fn next_attempt(&self, begun: &Job, result: Result<(), Retry>) -> Option<Job> {
-        let (retry, failed) = (result.err()?, fail(self.gateway.client().cluster_time(), begun));
+        let retry = result.err()?;
+        let failed = fail(self.gateway.client().cluster_time(), begun);
         Some(Job { due: failed.due.max(retry.not_before), ..failed })
     }
 
@@ -156,14 +159,17 @@ impl Runner {
 
     /// Returns once a job from the log is done or stored.
     async fn run_caused(&self, job: &Job) -> Result<(), ClientError> {
-        let (client, mut slot) = (self.gateway.client(), self.slot().await);
+        let client = self.gateway.client();
+        let mut slot = self.slot().await;
         // A perishable job does not wait for its cause's timestamp, which may be slightly ahead of this clock.
         let early = Duration::from_micros(job.due.0.saturating_sub(client.cluster_time().0));
         let is_due = early.is_zero() || (early < QUICK && job.task.is_perishable());
         let Some(begun) = begin(client.cluster_time(), job, self.me).filter(|_| is_due) else {
             return client.enqueue_job(job).await;
         };
-        let ((sender, mut ended), runner, task) = (oneshot::channel(), self.clone(), job.task.clone());
+        let (sender, mut ended) = oneshot::channel();
+        let runner = self.clone();
+        let task = job.task.clone();
         let slow = timeout(QUICK, slot.marked_slow());
         self.gateway.tasks.spawn(async move {
             let _ = sender.send(runner.attempt(&task, &mut slot).await);

@@ -83,7 +83,8 @@ fn charset(content_type: &str) -> Option<&'static Encoding> {
 
 /// The title, and the content of each `meta` element by its lowercase name. The first of each counts.
 fn fields(html: &str) -> BTreeMap<String, String> {
-    let (mut fields, mut is_in_title) = (BTreeMap::new(), false);
+    let mut fields = BTreeMap::new();
+    let mut is_in_title = false;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     for token in page_tokens(html) {
         match token {

@@ -25,7 +25,8 @@ pub(super) async fn copy(gateway: &Gateway, author: UserId, url: &Url, descripti
         return None;
     }
     let finished = tokio::time::timeout(TIME_MAX, fetch(gateway, url)).await.ok()??;
-    let (path, output) = (finished.output(), finished.processed.output);
+    let path = finished.output();
+    let output = finished.processed.output;
     if !gateway.upload_slots.may_store_link_image(author, path.metadata().ok()?.len()) {
         return None;
     }

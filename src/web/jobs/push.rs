@@ -88,7 +88,8 @@ impl Pusher {
         };
         let Some(payload) = payload.map(|payload| payload.to_string()) else { return Ok(()) };
         self.queues.check_pause(key, client.cluster_time())?;
-        let (origin, now) = (endpoint.origin().ascii_serialization(), client.cluster_time().0 / 1_000_000);
+        let origin = endpoint.origin().ascii_serialization();
+        let now = client.cluster_time().0 / 1_000_000;
         let jwt = self.tokens.get(&keys, &origin, &subscription.base, now).map_err(Retry::of)?;
         let (headers, body) = message(&keys, &jwt, &subscription, payload.as_bytes()).map_err(Retry::of)?;
         let host = endpoint.host_str().unwrap_or_default();
@@ -133,7 +134,8 @@ async fn payload(
         None => notification(&caller, to, push.at).await?,
     };
     Ok(content.map(|mut content| {
-        (content["access_token"], content["preferred_locale"]) = (access_token.into(), "en".into());
+        content["access_token"] = access_token.into();
+        content["preferred_locale"] = "en".into();
         content
     }))
 }

@@ -60,7 +60,8 @@ impl Service {
     /// The queue of a service, while so many others have one.
     fn new(others: usize) -> Self {
         let reserve = |size| Semaphore::new(if others < RESERVES_MAX { size } else { 0 });
-        let (reserved_sending, reserved_queued) = (reserve(RESERVED_SENDING), reserve(RESERVED_QUEUED));
+        let reserved_sending = reserve(RESERVED_SENDING);
+        let reserved_queued = reserve(RESERVED_QUEUED);
         let permits = Permits { sending: Semaphore::new(SERVICE_SENDING_MAX), reserved_sending, reserved_queued };
         Self { permits: Arc::new(permits), queued: Vec::new() }
     }
@@ -72,7 +73,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl PushQueues {
     pub(super) fn new() -> Self {
-        let (queued, sending) = (Semaphore::new(QUEUED_MAX), Semaphore::new(SENDING_MAX));
+        let queued = Semaphore::new(QUEUED_MAX);
+        let sending = Semaphore::new(SENDING_MAX);
         Self { services: Mutex::default(), queued, sending, pauses: Mutex::default() }
     }
 
@@ -141,7 +143,8 @@ mod tests {
 
     #[test]
     fn services_that_hang_and_hold_the_whole_pool_delay_no_other() {
-        let (queues, mut hanging) = (&PushQueues::new(), Vec::new());
+        let queues = &PushQueues::new();
+        let mut hanging = Vec::new();
         for number in 0..2 * QUEUED_MAX {
             let origin = (number % 64).to_string();
             let mut job = Box::pin(async move { queues.run(origin, &mut Slot::new(None), pending()).await });
@@ -155,7 +158,8 @@ mod tests {
 
     #[test]
     fn a_service_that_hangs_holds_no_slot_and_fills_only_its_own_queue() {
-        let (queues, slots) = (&PushQueues::new(), Arc::new(Semaphore::new(1)));
+        let queues = &PushQueues::new();
+        let slots = Arc::new(Semaphore::new(1));
         let slot = || Slot::new(Some(Arc::clone(&slots).try_acquire_owned().unwrap()));
         let mut hanging = Vec::new();
         for _ in 0..SERVICE_QUEUED_MAX {

@@ -128,7 +128,8 @@ fn pieces(template: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
 
 /// The values of a key's placeholders, if a message matches it.
 fn values_in<'a>(mut message: &'a str, key: &'a str) -> Option<BTreeMap<&'a str, &'a str>> {
-    let (mut values, mut open) = (BTreeMap::new(), None);
+    let mut values = BTreeMap::new();
+    let mut open = None;
     for (text, next) in pieces(key) {
         let (value, rest) = match (open, next) {
             (None, _) => ("", message.strip_prefix(text)?),
@@ -136,7 +137,8 @@ fn values_in<'a>(mut message: &'a str, key: &'a str) -> Option<BTreeMap<&'a str,
             (Some(_), None) => (message.strip_suffix(text)?, ""),
         };
         values.extend(open.map(|name| (name, value)));
-        (message, open) = (rest, next);
+        message = rest;
+        open = next;
     }
     message.is_empty().then_some(values)
 }

@@ -43,7 +43,9 @@ pub async fn read<T: DeserializeOwned, const N: usize>(
     let unparsed = Arc::new(AtomicUsize::new(0));
     let request = Request::from_parts(head.clone(), watched(body, Arc::clone(&unparsed)));
     let mut parts = Multipart::from_request(request, &()).await.map_err(ApiError::bad_request)?;
-    let (mut text, mut text_bytes, mut content) = (Vec::new(), 0, blake3::Hasher::new());
+    let mut text = Vec::new();
+    let mut text_bytes = 0;
+    let mut content = blake3::Hasher::new();
     while let Some(mut part) = parts.next_field().await.map_err(ApiError::bad_request)? {
         let name = part.name().unwrap_or_default().to_owned();
         text_bytes += name.len() + 1;
@@ -117,7 +119,8 @@ async fn receive(
 /// Admits an upload of up to `declared` bytes, and creates its empty file.
 async fn begin(caller: &Caller, purpose: Purpose, declared: Option<u64>) -> ApiResult<Received> {
     let config = caller.gateway.files.config();
-    let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
+    let picture_bytes = config.picture_bytes;
+    let video_bytes = config.video_bytes;
     let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
     // The input and the output are on disk at the same time.
     let space = declared.unwrap_or(u64::MAX).min(picture_bytes.max(video_bytes)).saturating_mul(2);

@@ -105,7 +105,8 @@ fn range(header: &str, length: u64) -> Option<Range<u64>> {
         ("", suffix) => length.saturating_sub(suffix.parse().ok()?)..length,
         (first, "") => first.parse().ok()?..length,
         (first, last) => {
-            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            let first: u64 = first.parse().ok()?;
+            let last: u64 = last.parse().ok()?;
             (first <= last).then_some(first..last.saturating_add(1).min(length))?
         }
     })

@@ -25,7 +25,8 @@ async fn serve(visitor: Visitor, Path((owner, id, name)): Path<(String, String, 
     let files = visitor.gateway.media_files(owner, id).await?.ok_or_else(ApiError::not_found)?;
     let named = |stem, file: Option<FileRef>| file.filter(|file| file_name(stem, file) == name);
     let file = named(ORIGINAL, files.original).or(named(PREVIEW, files.preview)).ok_or_else(ApiError::not_found)?;
-    let (version, format) = (format!("{id}{}", file.hash), Format::of(&file.content_type));
+    let version = format!("{id}{}", file.hash);
+    let format = Format::of(&file.content_type);
     let description = Description { version, bytes: file.bytes, format };
     response::respond(&visitor.headers, description, |bytes| body(&visitor, &file, bytes)).await
 }
@@ -42,7 +43,8 @@ async fn whole(gateway: &Gateway, file: &FileRef) -> ApiResult<Bytes> {
     if let Some(content) = gateway.file_cache.get(file.hash) {
         return Ok(content);
     }
-    let (opened, all) = (Box::pin(gateway.files.open(file)).await?, 0..file.bytes);
+    let opened = Box::pin(gateway.files.open(file)).await?;
+    let all = 0..file.bytes;
     let (hash, content) =
         blocking(move || response::read(opened, all).map(|content| (blake3::hash(&content), content))).await?;
     // A damaged copy must not outlast its repair.

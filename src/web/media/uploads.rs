@@ -73,7 +73,9 @@ impl Clean {
     /// Stores the file and its preview durably. Nothing refers to them yet.
     pub async fn store(self, caller: &Caller, id: MediaId) -> ApiResult<Attachment> {
         let finished = &self.finished;
-        let (processed, output, preview) = (&finished.processed, finished.output(), finished.preview());
+        let processed = &finished.processed;
+        let output = finished.output();
+        let preview = finished.preview();
         let bytes = |path: &Path| path.metadata().map_or(0, |file| file.len());
         check_quota(caller, bytes(&output) + bytes(&preview)).await?;
         let (original, preview) = tokio::try_join!(
@@ -96,7 +98,8 @@ async fn store_file(caller: &Caller, path: &Path, rendition: Option<Rendition>) 
 }
 
 async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
-    let (used, quota) = (caller.client.media_usage().await?, caller.gateway.files.config().quota_bytes);
+    let used = caller.client.media_usage().await?;
+    let quota = caller.gateway.files.config().quota_bytes;
     if used.saturating_add(bytes) <= quota {
         return caller.gateway.upload_slots.store(caller.me()?.user, bytes);
     }

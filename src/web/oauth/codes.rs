@@ -17,7 +17,8 @@ pub(super) fn new_code(user: UserId, scopes: Scopes) -> ApiResult<String> {
 /// The user and the scopes that a code names.
 pub(super) fn parse_code(code: &str) -> Option<(String, Scopes)> {
     let mut parts = code.split('.');
-    let (user, top_level) = (ids::user_ref(parts.next()?)?, Scopes::of(&parts.next()?.replace('-', " ")));
+    let user = ids::user_ref(parts.next()?)?;
+    let top_level = Scopes::of(&parts.next()?.replace('-', " "));
     Some((user, parts.nth(1).map_or(Some(top_level), Scopes::from_hex)?))
 }
 

@@ -61,7 +61,8 @@ impl Worker for Defences {
 
 /// Makes the record that admission reads follow the setting.
 async fn publish_setting(gateway: &Gateway) -> Result<(), ClientError> {
-    let (client, wanted) = (gateway.client(), if requires_confirmation(gateway) { Value::On } else { Value::Off });
+    let client = gateway.client();
+    let wanted = if requires_confirmation(gateway) { Value::On } else { Value::Off };
     if client.account_record(operator_id(), Collection::ConfirmEmail, RecordKey::Own).await? != wanted {
         client.write_all(vec![Operation::set_own(Collection::ConfirmEmail, wanted)]).await?;
     }
@@ -111,7 +112,8 @@ async fn check_unused(gateway: &Gateway, user: UserId, address: &str, reservatio
         return Ok(());
     }
     let client = gateway.client();
-    let (holders, now) = (client.read(reads::entrance::holders(address)).await?, client.cluster_time());
+    let holders = client.read(reads::entrance::holders(address)).await?;
+    let now = client.cluster_time();
     let holds = |one: &AddressHolder| one.is_confirmed || now.0.saturating_sub(one.since.0) < micros(reservation);
     if holders.iter().any(|one| one.user != user && holds(one)) { Err(address_in_use()) } else { Ok(()) }
 }

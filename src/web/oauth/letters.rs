@@ -60,10 +60,12 @@ pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str
 
 async fn send(gateway: &Gateway, id: UserId, user: UserId, to: &str, subject: &str, body: &str) -> Result<(), Retry> {
     let Some(config) = &gateway.settings.email else { return Ok(()) };
-    let (info, base) = (gateway.info().await, gateway.preferred_base());
+    let info = gateway.info().await;
+    let base = gateway.preferred_base();
     let site = info.name().unwrap_or(&gateway.topology.cluster);
     let locale = Locale::of_account(&gateway.client(), user).await?;
-    let (subject, body) = (locale.translate(subject), locale.letter(body));
+    let subject = locale.translate(subject);
+    let body = locale.letter(body);
     let sender = Sender { config, outbound: &gateway.outbound, id, base };
     sender.send(to, &format!("{site}: {subject}"), format!("{}\n\n{site}\n{base}\n", body.trim_end())).await.map(drop)
 }

@@ -132,7 +132,8 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
 
 /// [`log_in`] in order to authorize an app. Nobody would get the token of a suspended account, so that is revoked.
 pub(super) async fn log_in_for_app(visitor: &Visitor, credentials: &Credentials, token: Token) -> ApiResult<Caller> {
-    let (key, caller) = (token.key(), log_in(visitor, credentials, token).await);
+    let key = token.key();
+    let caller = log_in(visitor, credentials, token).await;
     if caller.as_ref().is_err_and(ApiError::is_forbidden)
         && let Err(error) = visitor.gateway.client().on_behalf_of(key).revoke_own(UserId::of(&key)).await
     {
@@ -150,7 +151,8 @@ fn device_name(token: &Token, name: &str) -> String {
 /// Names a token in the user's list of devices.
 pub async fn name_device(gateway: &Gateway, token: &Token, name: &str) -> ApiResult<()> {
     if let Ok(name) = device_name(token, name).parse() {
-        let (client, device) = (gateway.client().on_behalf_of(token.key()), UserId::of(&token.key()));
+        let client = gateway.client().on_behalf_of(token.key());
+        let device = UserId::of(&token.key());
         let id = if token.is_session() { derived_id(browser::SESSION, device) } else { client.new_request_id() };
         client.write(Operation::name_device(device, name)).id(id).await?;
     }
@@ -217,7 +219,8 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         sign_ups::check(gateway, application).await?;
     }
     let client = gateway.client().on_behalf_of(token.key());
-    let (mut set_password, mut applicant) = (None, None);
+    let mut set_password = None;
+    let mut applicant = None;
     if let Some(password) = password {
         let proof = gateway.passwords.proof(Principal::Address(*addr), name.as_str(), password).await?;
         applicant = application.as_ref().map(|sign_up| applicants::remember(sign_up, proof.as_str()));

@@ -57,7 +57,8 @@ pub(crate) async fn enqueue(gateway: &Gateway, base: &str, mail: Mail) -> ApiRes
 
 /// Queues an invite. Its entry in the audit log has the job's request id, so the job can find out who sent it.
 pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiResult<()> {
-    let (caller, operator) = (&staff.caller, staff.operator());
+    let caller = &staff.caller;
+    let operator = staff.operator();
     let task = task(&caller.gateway, &caller.base, Mail::Invite(address, days, operator.time()))?;
     let event = Event { by: Some(staff.user), ..Event::new("create_invite").detail("by e-mail") };
     caller.client.perform_as(task.request_id(), Action::Moderate(vec![event], Vec::new()), None).await?;
@@ -114,7 +115,8 @@ fn invitation(site: &str, days: u64, link: &str) -> String {
 /// Runs the job of an e-mail.
 pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Result<(), Retry> {
     let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
-    let (client, info) = (gateway.client(), gateway.info().await);
+    let client = gateway.client();
+    let info = gateway.info().await;
     let site = info.name().unwrap_or(&gateway.topology.cluster);
     let sender = Sender { config, outbound: &gateway.outbound, id: task.key(), base };
     // An invite is in the language of its sender.
@@ -125,7 +127,8 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
     let locale = Locale::of_account(&client, account.unwrap_or_default()).await?;
     match mail {
         Mail::Invite(to, days, _) => {
-            let (code, until) = (new_code()?, client.time_in(Duration::from_hours(24 * days)));
+            let code = new_code()?;
+            let until = client.time_in(Duration::from_hours(24 * days));
             let terms = Operation::invite_terms(&code, &InviteTerms { max_uses: 1, note: to.clone() });
             if !store_invite(&client, account, vec![terms, Operation::invite(&code, until).map_err(Retry::of)?]).await?
             {
@@ -143,7 +146,8 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
             let Some(mailbox) = client.read(reads::auth::mailboxes(format!("~{user}"))).await?.pop() else {
                 return Ok(());
             };
-            let (code, name) = (new_code()?, handle(&mailbox.name));
+            let code = new_code()?;
+            let name = handle(&mailbox.name);
             let op = Operation::invite_back(*user, &reset_code(&code), client.time_in(RESET_LIFETIME));
             client.write(op.map_err(Retry::of)?).ack(AckLevel::All).await?;
             // A change of address invalidates the link only if it follows that write, so check for an earlier one.

@@ -62,7 +62,8 @@ impl IntoResponse for Authorization<'_> {
 }
 
 fn credentials(page: &Authorization<'_>) -> Markup {
-    let (locale, username) = (page.locale, page.username.unwrap_or_default());
+    let locale = page.locale;
+    let username = page.username.unwrap_or_default();
     html! {
         label {
             (locale.text("Username or e-mail address")) " "
@@ -149,7 +150,9 @@ mod tests {
     async fn every_value_on_the_authorization_page_is_escaped() {
         let text = "\"><script>";
         for me in [None, Some(text)] {
-            let (destination, username, error) = (Some(text), Some(text), Some(text));
+            let destination = Some(text);
+            let username = Some(text);
+            let error = Some(text);
             let request = vec![("state", text)];
             let page = Authorization {
                 locale: Locale::preferred_in("ar").unwrap(),

@@ -37,7 +37,8 @@ pub(super) fn routes() -> Routes {
 
 /// `GET /forgot`
 async fn ask(Visitor { gateway, headers, .. }: Visitor) -> Response {
-    let (info, locale) = (gateway.info().await, browser::locale(&headers));
+    let info = gateway.info().await;
+    let locale = browser::locale(&headers);
     let contact = info.get("contact_email").or(gateway.topology.web.contact.as_deref());
     let body = html! {
         @if gateway.settings.email.is_some() {
@@ -66,14 +67,16 @@ struct RequestParams {
 /// `POST /forgot`. The account is looked up after the response, so that not even its timing says whether one was found.
 async fn request(visitor: Visitor, Params(RequestParams { account }): Params<RequestParams>) -> ApiResult {
     check_origin(&visitor)?;
-    let (locale, Visitor { gateway, base, addr, .. }) = (visitor.locale(), visitor);
+    let locale = visitor.locale();
+    let Visitor { gateway, base, addr, .. } = visitor;
     gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     if let Err(error) = gateway.rate_limits.new_password(token_key(&format!("resets from {addr}"))) {
         return Ok(
             (StatusCode::TOO_MANY_REQUESTS, message(locale, "Too many attempts", error.message())).into_response()
         );
     }
-    let (sender, account) = (Arc::clone(&gateway), account.chars().take(300).collect());
+    let sender = Arc::clone(&gateway);
+    let account = account.chars().take(300).collect();
     gateway.tasks.spawn(async move {
         if let Err(error) = send_links(&sender, &base, account).await {
             tracing::warn!(error = error.message(), "cannot queue a password reset");
@@ -151,15 +154,18 @@ async fn reset(visitor: Visitor, Params(params): Params<ResetParams>) -> ApiResu
 
 /// Uses the link to add a device that only this request knows, sets the password with it, and revokes all devices.
 async fn change_password(visitor: &Visitor, ResetParams { username, code, password }: &ResetParams) -> ApiResult<()> {
-    let (Visitor { gateway, addr, .. }, password) = (visitor, password.as_deref().unwrap_or_default());
+    let Visitor { gateway, addr, .. } = visitor;
+    let password = password.as_deref().unwrap_or_default();
     gateway.rate_limits.login(*addr)?;
     check_length(password)?;
     // The name is the salt, so a link that names the account by its id fails here, before it is used up.
     let proof = gateway.passwords.proof(Principal::Address(*addr), username, password).await?;
     let code = mail::reset_code(read_code(code)?.as_str()).parse().map_err(ApiError::bad_request)?;
-    let (token, wrong) = (Token::of_browser()?, "This link has expired or was already used");
+    let token = Token::of_browser()?;
+    let wrong = "This link has expired or was already used";
     let caller = add_device(visitor, token.clone(), Operation::add_device(username, code), wrong).await?;
-    let (client, own) = (&caller.client, UserId::of(&token.key()));
+    let client = &caller.client;
+    let own = UserId::of(&token.key());
     let mut ops = vec![Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?];
     ops.extend(revocations(client, own).await?);
     ops.truncate(limits::COMMAND_ITEMS_MAX);

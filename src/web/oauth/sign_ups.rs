@@ -38,7 +38,8 @@ pub async fn list(gateway: &Gateway) -> ApiResult<Vec<Stored<SignUp>>> {
 
 /// Rejects a sign-up whose name is not available, or for which the queue has no place.
 pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> {
-    let (name, mut others) = (&sign_up.name, list(gateway).await?);
+    let name = &sign_up.name;
+    let mut others = list(gateway).await?;
     others.retain(|other| other.value.key != sign_up.key);
     let is_wanted = others.iter().any(|other| other.value.name.folded() == name.folded());
     let is_reserved = name.is_reserved_in(&gateway.topology.cluster) || name.as_str().starts_with('-');
@@ -66,8 +67,10 @@ pub async fn find(gateway: &Gateway, id: &str) -> ApiResult<Stored<SignUp>> {
 
 /// Creates the account of a sign-up. After a failure it can be repeated.
 pub async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
-    let (SignUp { key, name, email, device, .. }, operator) = (sign_up.value.clone(), staff.operator());
-    let (Caller { gateway, base, .. }, code) = (&staff.caller, typed_code()?);
+    let SignUp { key, name, email, device, .. } = sign_up.value.clone();
+    let operator = staff.operator();
+    let Caller { gateway, base, .. } = &staff.caller;
+    let code = typed_code()?;
     let invite = Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?;
     // The registration is the applicant's write. The audit event comes before it, so that no account is admitted unlogged.
     staff.act(Event::new("approve_account").account(sign_up.key), invite).await?;

@@ -164,7 +164,8 @@ async fn revoke_earlier_token(gateway: &Gateway, user: String, device_code: &str
 
 /// The `Token` entity.
 pub fn token_response(token: &str, scopes: Scopes) -> ApiResult {
-    let (now, scope) = (dates::now().0 / 1_000_000, scopes.to_string());
+    let now = dates::now().0 / 1_000_000;
+    let scope = scopes.to_string();
     let mut response =
         json(&json!({"access_token": token, "token_type": "Bearer", "scope": scope, "created_at": now}))?;
     response.headers_mut().insert(header::PRAGMA, HeaderValue::from_static("no-cache"));
@@ -179,7 +180,8 @@ struct RevokeParams {
 /// `POST /oauth/revoke`. Possession of a token is enough to revoke it, but an app that identifies itself may revoke
 /// only its own tokens. An unknown or already revoked token is not an error.
 async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, ClientParams, Values)>>) -> ApiResult {
-    let (Params((params, client, values)), gateway) = (params?, &visitor.gateway);
+    let Params((params, client, values)) = params?;
+    let gateway = &visitor.gateway;
     check_unambiguous(&values)?;
     let (client_id, _) = client.verify(&visitor.headers)?;
     let forbidden =
@@ -198,7 +200,8 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
             return token.revoke(gateway, app.storage()).await;
         }
         let token = Token::parse(text).ok_or_else(ApiError::unauthorized)?;
-        let (gateway, base) = (Arc::clone(gateway), Arc::clone(&visitor.base));
+        let gateway = Arc::clone(gateway);
+        let base = Arc::clone(&visitor.base);
         let caller = Caller::authenticate(gateway, base, token.clone(), visitor.addr).await?;
         check_holder(token.app())?;
         log_out(&caller).await

@@ -20,7 +20,8 @@ impl Server {
     async fn start(ip: Ipv4Addr, response: String) -> Self {
         let listener = TcpListener::bind((ip, 0)).await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
-        let (connections, mut task) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
+        let connections = Arc::new(AtomicUsize::new(0));
+        let mut task = JoinSet::new();
         let count = Arc::clone(&connections);
         task.spawn(async move {
             let mut open = Vec::new();

@@ -239,7 +239,8 @@ mod tests {
 
     #[tokio::test]
     async fn names_are_limited_in_length_and_number() {
-        let (long, parts) = ("k".repeat(10_000), r#"{"": 1}, "#.repeat(1_000));
+        let long = "k".repeat(10_000);
+        let parts = r#"{"": 1}, "#.repeat(1_000);
         let names: BTreeMap<String, Verbatim> = read(JSON, &format!(r#"{{"{long}": [{parts}{{}}]}}"#)).await.unwrap();
         assert_eq!(names.keys().collect::<Vec<_>>(), ["id", "limit"], "only those of the query string");
         assert!(read::<Example>(JSON, &format!(r#"{{"k": [{parts}{{}}]}}"#)).await.is_err());

@@ -142,7 +142,8 @@ mod tests {
 
     #[test]
     fn a_token_is_reused_for_six_hours_at_its_own_service() {
-        let (keys, tokens) = (Keys::of(&Keys::generate().unwrap()).unwrap(), VapidTokens::default());
+        let keys = Keys::of(&Keys::generate().unwrap()).unwrap();
+        let tokens = VapidTokens::default();
         let token = |origin, hour: u64| tokens.get(&keys, origin, "https://site.test", hour * 3_600).unwrap();
         let first = token("a", 0);
         assert_eq!([token("a", 5), token("b", 5), token("a", 6)].map(|later| later == first), [true, false, false]);

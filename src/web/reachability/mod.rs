@@ -36,7 +36,9 @@ const ROUNDS: u8 = 3;
 pub(crate) async fn run(mut topology: Topology, settings: Settings, file: PathBuf, id: ProcessId) {
     let process = topology.process(id).filter(|process| !settings.listen(process).ip().is_loopback());
     let Some(me) = process.map(|process| process.host) else { return };
-    let (status, mut blocked, mut problems) = (LocalStatus::get(), Streaks(BTreeMap::new()), Streaks(BTreeMap::new()));
+    let status = LocalStatus::get();
+    let mut blocked = Streaks(BTreeMap::new());
+    let mut problems = Streaks(BTreeMap::new());
     loop {
         sleep(if blocked.0.is_empty() && problems.0.is_empty() { PAUSE } else { PAUSE_SUSPICIOUS }).await;
         if settings.has_names() {

@@ -69,7 +69,8 @@ pub(super) fn blocked(results: &[(Target, Outcome)], health: &ClusterHealth) -> 
 /// One alarm for each host in `blocked`, which is sorted.
 pub(super) fn alarms(me: HostId, blocked: &[(HostId, Port)]) -> Vec<Alarm> {
     let alarm = |of_host: &[(HostId, Port)]| {
-        let (host, ports) = (of_host.first()?.0, Vec::from_iter(of_host.iter().map(|(_, port)| *port)));
+        let host = of_host.first()?.0;
+        let ports = Vec::from_iter(of_host.iter().map(|(_, port)| *port));
         let code =
             if ports.iter().any(|port| port.service == Service::Gateway) { GATEWAY_BLOCKED } else { PORT_BLOCKED };
         let problem = format!("{}{me} on {}", subject(host), firewall::names(&ports));

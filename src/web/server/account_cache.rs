@@ -64,9 +64,11 @@ impl AccountCache {
         site: &Arc<SitePictures>,
         names: BTreeSet<String>,
     ) -> ApiResult<Accounts> {
-        let (mut found, mut unknown) = (Accounts::new(), Vec::new());
+        let mut found = Accounts::new();
+        let mut unknown = Vec::new();
         {
-            let (known, now) = (self.lock(), Instant::now());
+            let known = self.lock();
+            let now = Instant::now();
             for name in names {
                 let key = (name.to_lowercase(), Arc::clone(base));
                 match current(&known, &key, site, now) {

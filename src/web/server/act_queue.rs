@@ -130,7 +130,8 @@ impl Ticket {
     /// Waits until the user's earlier requests have left. Returns what they have written.
     pub(super) async fn await_turn(&self, user: UserId, mergeable: Option<Arc<Mergeable>>) -> Option<Predecessors> {
         if let Some(own) = self.queues.state().requests.get_mut(&self.place()) {
-            (own.user, own.mergeable) = (Some(user), mergeable);
+            own.user = Some(user);
+            own.mergeable = mergeable;
         }
         let deadline = Instant::now() + limits::ACT_QUEUE_WAIT;
         while let Some(left) = self.predecessor(user)
@@ -151,7 +152,8 @@ impl Ticket {
     }
 
     fn predecessor(&self, user: UserId) -> Option<CancellationToken> {
-        let (state, own) = (self.queues.state(), self.place());
+        let state = self.queues.state();
+        let own = self.place();
         let mut earlier = state.requests.range(..&own).rev().take_while(|(place, _)| place.thing == own.thing);
         earlier.find(|(_, other)| other.conflicts(self, Some(user))).map(|(_, other)| other.left.clone())
     }
@@ -211,13 +213,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_only_for_earlier_ones_of_its_user_on_its_subject() {
-        let (queues, start) = (ActQueues::default(), Instant::now());
+        let queues = ActQueues::default();
+        let start = Instant::now();
         let join = |subject, token, second| {
             let arrived = start + Duration::from_secs(second);
             queues.join(Arc::new(of(&format!("v1/{subject}")).unwrap()), PublicKey([token; 32]), arrived)
         };
         let turn = |ticket: &Ticket, user| ticket.await_turn(UserId([user; 16]), None).now_or_never();
-        let (abandoned, second, first) = (join("a", 1, 0), join("a", 2, 2), join("a", 1, 1));
+        let abandoned = join("a", 1, 0);
+        let second = join("a", 2, 2);
+        let first = join("a", 1, 1);
         abandoned.abandon();
         assert_eq!([turn(&first, 1), turn(&second, 1), turn(&abandoned, 1)], [Some(None), None, None]);
         assert_eq!([turn(&join("b", 1, 3), 1), turn(&join("a", 3, 3), 2)], [Some(None); 2]);

@@ -45,7 +45,8 @@ impl Slots {
     }
 
     async fn read(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<(Hlc, Value)>> {
-        let (client, owner) = (gateway.client(), UserId::of(&self.owner(id)));
+        let client = gateway.client();
+        let owner = UserId::of(&self.owner(id));
         Ok(client.read(reads::records::of_account(owner, Collection::AppSlot, RecordKey::Own).or_empty()).await?)
     }
 

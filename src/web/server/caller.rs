@@ -106,7 +106,8 @@ impl FromRequestParts<Arc<Gateway>> for Visitor {
         let base = gateway.base(&parts.headers)?;
         let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
         let _in_flight = gateway.rate_limits.begin(Principal::Address(addr))?;
-        let (method, headers) = (parts.method.clone(), parts.headers.clone());
+        let method = parts.method.clone();
+        let headers = parts.headers.clone();
         let bearer = explicit_token(parts).filter(|token| !token.is_empty());
         let ip = exact_address(&parts.extensions, &parts.headers, &gateway.topology.web);
         Ok(Self { gateway: Arc::clone(gateway), base, addr, ip, method, headers, bearer, _in_flight })
@@ -213,7 +214,8 @@ impl Caller {
         // The gateway's own identity is an operator, so anonymous clients get an unregistered key instead. One key per
         // address gives each its own limits on streams and searches.
         let client = gateway.client().on_behalf_of(token_key(&format!("nobody at {addr}")));
-        let (gateway, principal) = (Arc::clone(gateway), Principal::Address(addr));
+        let gateway = Arc::clone(gateway);
+        let principal = Principal::Address(addr);
         Self { gateway, base, client, token: None, principal, me: None, attached: None, _permits: None }
     }
 
@@ -275,7 +277,8 @@ impl Caller {
         if !strikes.iter().any(StrikeView::suspends) {
             return Ok(None);
         }
-        let (gateway, me) = (Arc::clone(gateway), Arc::new(client.profile(None).await?));
+        let gateway = Arc::clone(gateway);
+        let me = Arc::new(client.profile(None).await?);
         let caller = Self::of_user(gateway, base, client, token, me.user);
         Ok(Some(Self { me: Some(me), ..caller }))
     }
@@ -351,7 +354,9 @@ impl Caller {
         posts: &[PostView],
         mut names: BTreeSet<String>,
     ) -> ApiResult<(Vec<Option<StatusJson>>, Accounts)> {
-        let (gateway, site, now) = (&self.gateway, self.cache_attached().await?, Instant::now());
+        let gateway = &self.gateway;
+        let site = self.cache_attached().await?;
+        let now = Instant::now();
         let lookup = |post: &PostView| {
             gateway.statuses.get(post, |account| gateway.accounts.is_current(account, &self.base, &site, now))
         };

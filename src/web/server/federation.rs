@@ -196,7 +196,8 @@ mod tests {
     fn the_nearest_rule_applies() {
         let rule = |domain: &str| {
             let (public_comment, private_comment) = Default::default();
-            let (domain, severity) = (domain.to_owned(), Severity::Suspend);
+            let domain = domain.to_owned();
+            let severity = Severity::Suspend;
             let rule = DomainRule {
                 domain,
                 severity,

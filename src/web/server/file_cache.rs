@@ -53,7 +53,8 @@ impl Generations {
     fn insert(&mut self, hash: FileHash, content: Bytes) {
         let bytes = content.len() + ENTRY_BYTES;
         if self.newer_bytes + bytes > GENERATION_BYTES {
-            (self.older, self.newer_bytes) = (std::mem::take(&mut self.newer), 0);
+            self.older = std::mem::take(&mut self.newer);
+            self.newer_bytes = 0;
         }
         if self.newer.insert(hash, content).is_none() {
             self.newer_bytes += bytes;
@@ -111,7 +112,8 @@ mod tests {
     /// The first lookup may have read the tables before a delete that the later callers know of.
     #[tokio::test]
     async fn callers_share_only_a_lookup_that_started_after_them() {
-        let (lookups, count) = (SharedLookups::default(), AtomicU64::new(0));
+        let lookups = SharedLookups::default();
+        let count = AtomicU64::new(0);
         let get = |key| {
             lookups.get(key, async {
                 let number = count.fetch_add(1, Ordering::SeqCst);
@@ -125,7 +127,8 @@ mod tests {
 
     #[test]
     fn only_files_in_use_stay_in_memory() {
-        let (cache, content) = (FileCache::default(), Bytes::from(vec![0; 1 << 20]));
+        let cache = FileCache::default();
+        let content = Bytes::from(vec![0; 1 << 20]);
         let hash = |number: u8| FileHash::from(blake3::hash(&[number]));
         for number in 0..100 {
             cache.insert(hash(number), content.clone());

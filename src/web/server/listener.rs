@@ -66,7 +66,9 @@ pub(crate) fn bind(addr: SocketAddr, port: Port) -> io::Result<TcpListener> {
 
 /// Explains why [`bind`] failed.
 pub(crate) fn bind_problem(addr: SocketAddr, error: &io::Error) -> Alarm {
-    let (kind, ip, port) = (error.kind(), addr.ip(), addr.port());
+    let kind = error.kind();
+    let ip = addr.ip();
+    let port = addr.port();
     if kind == io::ErrorKind::PermissionDenied {
         let next = format!(
             "run it with CAP_NET_BIND_SERVICE, as the package does, or `sysctl net.ipv4.ip_unprivileged_port_start={port}`"

@@ -59,7 +59,8 @@ pub(super) fn extend_policy(origins: &[String], response: &mut HeaderMap) {
     let Some(policy) = response.get_mut(header::CONTENT_SECURITY_POLICY).filter(|_| !origins.is_empty()) else {
         return;
     };
-    let (http, mut text) = (origins.join(" "), String::from_utf8_lossy(policy.as_bytes()).into_owned());
+    let http = origins.join(" ");
+    let mut text = String::from_utf8_lossy(policy.as_bytes()).into_owned();
     let both = format!("{http} {}", http.replace("http:", "ws:"));
     for (directive, sources) in [("img-src 'self'", &http), ("media-src 'self'", &http), ("connect-src 'self'", &both)]
     {

@@ -101,7 +101,8 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
         return secured(error.into_response());
     }
     let addr = network(ip);
-    let (login, (mut parts, body)) = (LoginMark::default(), request.into_parts());
+    let login = LoginMark::default();
+    let (mut parts, body) = request.into_parts();
     parts.extensions.insert(login.clone());
     let exchange = Exchange::begin(&parts);
     exchange.iter().for_each(|exchange| drop(parts.extensions.insert(Arc::clone(exchange))));
@@ -166,7 +167,9 @@ async fn buffer_body(gateway: &Gateway, addr: IpAddr, mut parts: Parts, body: Bo
         return Box::pin(stream_body(&gateway.tasks, Request::from_parts(parts, body), next, arriving)).await;
     }
     let max = body_max(parts.uri.path());
-    let (mut chunks, mut kept, mut length) = (body.into_data_stream(), Vec::new(), 0);
+    let mut chunks = body.into_data_stream();
+    let mut kept = Vec::new();
+    let mut length = 0;
     let deadline = Instant::now() + BODY_WAIT;
     let late = |_| ApiError::new(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the request body");
     while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(late)? {
@@ -207,7 +210,8 @@ pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
 /// Passes an upload to its handler as it arrives. What the handler leaves unread is discarded while the response is sent.
 async fn stream_body(tasks: &Tracker, request: Request, next: Next, permit: Option<Place<Principal>>) -> ApiResult {
     let (parts, body) = request.into_parts();
-    let (chunks, deadline) = (Arc::new(Mutex::new(body.into_data_stream().fuse())), Instant::now() + UPLOAD_WAIT);
+    let chunks = Arc::new(Mutex::new(body.into_data_stream().fuse()));
+    let deadline = Instant::now() + UPLOAD_WAIT;
     let body = Body::from_stream(
         stream::unfold(Arc::clone(&chunks), move |chunks| async move {
             let chunk = timeout_at(deadline.min(Instant::now() + UPLOAD_STALL), chunks.lock().await.next()).await;
@@ -217,7 +221,9 @@ async fn stream_body(tasks: &Tracker, request: Request, next: Next, permit: Opti
     );
     let response = run_to_completion(tasks, Request::from_parts(parts, body), next).await;
     tasks.spawn(timeout_at(Instant::now() + BODY_WAIT, async move {
-        let (_permit, mut chunks, mut dropped) = (permit, chunks.lock().await, 0);
+        let _permit = permit;
+        let mut chunks = chunks.lock().await;
+        let mut dropped = 0;
         while dropped < UPLOAD_DROPPED_MAX
             && let Some(Ok(chunk)) = chunks.next().await
         {

@@ -34,7 +34,8 @@ impl PasswordHasher {
     /// Derives the proof that the cluster accepts for this user's password.
     pub async fn proof(&self, principal: Principal, name: &str, password: &str) -> ApiResult<PostText> {
         let name = UserName::of_shown(name).map_err(ApiError::bad_request)?;
-        let (cluster, password) = (self.cluster.clone(), password.to_owned());
+        let cluster = self.cluster.clone();
+        let password = password.to_owned();
         let _waiting = self.waiting.take(principal).ok_or_else(|| ApiError::rate_limited(5))?;
         let permit = Arc::clone(&self.running).acquire_owned().await.map_err(ApiError::internal)?;
         let proof = spawn_blocking(move || {

@@ -291,7 +291,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_heavy_reader_delays_nobody_else() {
-        let (rate_limits, [ann, bob]) = (RateLimits::new(300), [1, 2].map(|byte| Principal::Apps(UserId([byte; 16]))));
+        let rate_limits = RateLimits::new(300);
+        let [ann, bob] = [1, 2].map(|byte| Principal::Apps(UserId([byte; 16])));
         let mut turns: Vec<_> = (0..100).map_while(|_| rate_limits.read_permit(ann).now_or_never()).collect();
         assert_eq!(turns.len(), CONCURRENT_READS_MAX);
         assert!(rate_limits.read_permit(bob).now_or_never().is_some());
@@ -327,7 +328,8 @@ mod tests {
 
     #[test]
     fn large_responses_count_until_they_are_sent() {
-        let (rate_limits, large) = (RateLimits::new(300), Bytes::from(vec![0; 10 << 20]));
+        let rate_limits = RateLimits::new(300);
+        let large = Bytes::from(vec![0; 10 << 20]);
         let answer = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), &LoginMark::default(), large.clone());
         let mut unread: Vec<_> = (0..10).map_while(|_| answer(1).ok()).collect();
         assert_eq!((unread.len(), answer(2).is_ok()), (3, true));
@@ -337,7 +339,9 @@ mod tests {
 
     #[test]
     fn anonymous_clients_leave_users_half_of_the_memory_for_responses() {
-        let (rate_limits, large, login) = (RateLimits::new(300), Bytes::from(vec![0; 8 << 20]), LoginMark::default());
+        let rate_limits = RateLimits::new(300);
+        let large = Bytes::from(vec![0; 8 << 20]);
+        let login = LoginMark::default();
         let respond = |last| rate_limits.response(IpAddr::from([10, 0, 0, last]), &login, large.clone()).ok();
         let anonymous: Vec<_> = (0..100).map_while(respond).collect();
         login.set();

@@ -278,7 +278,8 @@ impl Gateway {
     /// Also drops the expired tokens, so that the next scan visits only those of the last second.
     fn forget_tokens(&self, is_changed: impl Fn(&Profile) -> bool) {
         self.owners.doubt_all();
-        let (mut tokens, now) = (self.tokens.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        let mut tokens = self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Instant::now();
         tokens.retain(|_, (at, owner)| now - *at < TOKEN_TTL && !is_changed(owner));
     }
 

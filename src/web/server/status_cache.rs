@@ -127,7 +127,9 @@ mod tests {
 
     fn post(number: u64, text: &str) -> PostView {
         let timestamp = Timestamp::first_of(Hlc(number)).unwrap();
-        let (id, author, text) = ("a".parse().unwrap(), "Ann".to_owned(), text.to_owned());
+        let id = "a".parse().unwrap();
+        let author = "Ann".to_owned();
+        let text = text.to_owned();
         build!(PostView {
             cursor: VersionVector::new(),
             details: PostDetails::default(),
@@ -150,7 +152,8 @@ mod tests {
 
     #[test]
     fn a_status_is_reused_only_for_an_equal_post_with_current_accounts() {
-        let (cache, first) = (StatusCache::default(), post(1, "first"));
+        let cache = StatusCache::default();
+        let first = post(1, "first");
         let json = render(&cache, &first);
         assert!(json.is_some());
         assert_eq!(get(&cache, &first), json);
@@ -165,7 +168,8 @@ mod tests {
 
     #[test]
     fn a_status_with_an_unknown_mention_is_not_kept() {
-        let (cache, post) = (StatusCache::default(), post(1, "hello @bob"));
+        let cache = StatusCache::default();
+        let post = post(1, "hello @bob");
         assert!(render(&cache, &post).is_some());
         assert_eq!(get(&cache, &post), None);
     }

@@ -29,7 +29,8 @@ impl Subject {
             ["statuses" | "tags", id, toggle] => format!("{id}/{}", toggle.trim_start_matches("un")),
             _ => segments.iter().copied().find(is_id).map_or_else(|| segments.join("/"), str::to_owned),
         };
-        let (mut subject, names) = (Self { thing, ..Self::default() }, item_parameters(&segments));
+        let mut subject = Self { thing, ..Self::default() };
+        let names = item_parameters(&segments);
         if segments == ["markers"] {
             subject.mergeable = Some(Box::pin(Input::peek(parts, body)).await);
         } else if !names.is_empty() {

@@ -93,8 +93,10 @@ mod tests {
 
     #[test]
     fn a_certificate_must_be_current_and_for_the_name_in_the_url() {
-        let (key, mut params) = (KeyPair::generate().unwrap(), CertificateParams::new(["a.example".into()]).unwrap());
-        (params.not_before, params.not_after) = (date_time_ymd(1970, 1, 2), date_time_ymd(1970, 1, 4));
+        let key = KeyPair::generate().unwrap();
+        let mut params = CertificateParams::new(["a.example".into()]).unwrap();
+        params.not_before = date_time_ymd(1970, 1, 2);
+        params.not_after = date_time_ymd(1970, 1, 4);
         let chain = vec![params.self_signed(&key).unwrap().der().clone()];
         let chain = KeyedChain::new(chain, PrivateKeyDer::Pkcs8(key.serialize_der().into())).unwrap();
         let code = |web: &Web, chain: Option<&KeyedChain>, now| {
@@ -102,7 +104,8 @@ mod tests {
             problem.map(|problem| problem.code).unwrap_or_default()
         };
         let at = |url: &str| Web { url: Some(url.into()), ..Web::default() };
-        let (own, other) = (at("https://a.example:8443"), at("https://b.example"));
+        let own = at("https://a.example:8443");
+        let other = at("https://b.example");
         assert_eq!(code(&own, None, 2 * DAY), "no_certificate");
         assert_eq!(
             [0, DAY - 1, 3 * DAY, 3 * DAY + 1].map(|now| code(&own, Some(&chain), now)),

@@ -39,7 +39,8 @@ impl Gateway {
         addr: IpAddr,
         lookup: impl Fn() -> F,
     ) -> ApiResult<T> {
-        let (invalid, client) = (self.reject_token(addr), self.client());
+        let invalid = self.reject_token(addr);
+        let client = self.client();
         if !invalid.is_unauthorized() {
             return Err(invalid);
         }

@@ -46,7 +46,8 @@ fn is_own_code(name: &str) -> bool {
 /// Removes indentation and the comments that begin a line, and keeps the line numbers. It does not parse, so no line
 /// inside a template literal may begin with `//` or `/*`.
 fn without_comments(code: &str) -> String {
-    let (mut kept, mut is_in_block) = (String::new(), false);
+    let mut kept = String::new();
+    let mut is_in_block = false;
     for line in code.lines() {
         let start = line.trim_start();
         if is_in_block || start.starts_with("/*") {
@@ -147,7 +148,8 @@ static PAGE_POLICY: LazyLock<String> = LazyLock::new(|| {
 
 /// The modules that a module imports, directly or not. Those that it loads on demand with `import()` are not among them.
 fn static_imports(module: &str) -> BTreeSet<String> {
-    let (mut found, mut unread) = (BTreeSet::new(), vec![module.to_owned()]);
+    let mut found = BTreeSet::new();
+    let mut unread = vec![module.to_owned()];
     while let Some(module) = unread.pop() {
         unread.extend(direct_imports(&module).into_iter().filter(|name| found.insert(name.clone())));
     }

@@ -40,7 +40,8 @@ fn picture(id: u64) -> Result<Vec<u8>, png::EncodingError> {
     let hash = blake3::hash(&id.to_le_bytes());
     let [colours, tiles @ ..] = hash.as_bytes();
     let pixel = |at: usize| {
-        let (x, y) = (at % SIZE, at / SIZE);
+        let x = at % SIZE;
+        let y = at / SIZE;
         colour_in_tile(tiles[y / TILE * 2 + x / TILE], x % TILE, y % TILE)
     };
     let pixels: Vec<u8> = (0..SIZE * SIZE).map(pixel).collect();
@@ -50,7 +51,8 @@ fn picture(id: u64) -> Result<Vec<u8>, png::EncodingError> {
 /// The palette index of a pixel. The tile's byte selects its shape and colours.
 fn colour_in_tile(tile: u8, x: usize, y: usize) -> u8 {
     // Work in half pixels, to sample the centre of each pixel.
-    let (x, y) = (2 * x + 1, 2 * y + 1);
+    let x = 2 * x + 1;
+    let y = 2 * y + 1;
     let is_near = |to: (usize, usize), radius: usize| x.abs_diff(to.0).pow(2) + y.abs_diff(to.1).pow(2) < radius.pow(2);
     let is_shape = match tile % 8 {
         0 => is_near((0, 0), 2 * TILE),
@@ -90,7 +92,9 @@ mod tests {
     fn each_user_has_a_small_picture() {
         assert_eq!(find("12345.png").unwrap().headers()[header::CONTENT_TYPE], "image/png");
         assert!(find("ann.png").is_err());
-        let (one, same, other) = (picture(1).unwrap(), picture(1).unwrap(), picture(2).unwrap());
+        let one = picture(1).unwrap();
+        let same = picture(1).unwrap();
+        let other = picture(2).unwrap();
         assert!(one == same && one != other && one.len() < 2_000, "{}", one.len());
     }
 }

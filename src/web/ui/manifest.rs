@@ -19,7 +19,8 @@ pub(super) fn routes() -> Routes {
 }
 
 async fn manifest(State(gateway): State<Arc<Gateway>>) -> ApiResult {
-    let (info, pictures) = (gateway.info().await, gateway.site().await);
+    let info = gateway.info().await;
+    let pictures = gateway.site().await;
     let mut manifest: Value = serde_json::from_str(DEFAULT).map_err(ApiError::internal)?;
     for (key, text) in [("name", info.name()), ("short_name", info.name()), ("description", info.get("description"))] {
         if let Some(text) = text {

@@ -168,7 +168,8 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
     if shown.is_remote() {
         return Ok(elsewhere(text(&shown.status, "url")));
     }
-    let (url, picture) = (text(&shown.status, "url"), shown.media().iter().find(|one| one["preview_url"].is_string()));
+    let url = text(&shown.status, "url");
+    let picture = shown.media().iter().find(|one| one["preview_url"].is_string());
     let query = form_urlencoded::Serializer::new(String::new()).append_pair("url", url).finish();
     Ok(html! {
         (site)
@@ -306,7 +307,8 @@ async fn oembed(visitor: Visitor, Params(params): Params<OembedParams>) -> ApiRe
     if shown.is_remote() {
         return Err(ApiError::not_found());
     }
-    let (author, width) = (&shown.status["account"], params.maxwidth.unwrap_or(400));
+    let author = &shown.status["account"];
+    let width = params.maxwidth.unwrap_or(400);
     let html = html! {
         blockquote style={ "max-width: " (width) "px" } {
             @if let Some(warning) = shown.warning() { p { (warning) } } @else { (PreEscaped(text(&shown.status, "content"))) }

@@ -106,7 +106,8 @@ impl Cache {
         }
         // Not its parents: a data folder that an operator has moved away must stay away.
         unless_existing(DirBuilder::new().mode(0o700).create(&self.root))?;
-        let (bytes, share) = (entry_bytes(&draft), bytes_max / SCAN_SHARE);
+        let bytes = entry_bytes(&draft);
+        let share = bytes_max / SCAN_SHARE;
         let mut allowance = self.allowance.lock().unwrap_or_else(PoisonError::into_inner);
         *allowance = match allowance.checked_sub(bytes) {
             Some(left) => left,
@@ -161,8 +162,10 @@ mod tests {
 
     #[test]
     fn the_cache_stays_within_its_limit_and_keeps_what_is_used() {
-        let (host, bytes_max) = (tempfile::tempdir().unwrap(), 400_000);
-        let (cache, key) = (Cache::new(host.path()), |number: u8| key_of([number]));
+        let host = tempfile::tempdir().unwrap();
+        let bytes_max = 400_000;
+        let cache = Cache::new(host.path());
+        let key = |number: u8| key_of([number]);
         let age = |number: u8| {
             let entry = File::open(cache.root.join(key(number).to_string())).unwrap();
             entry.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(number.into())).unwrap();

@@ -69,17 +69,21 @@ impl Downloads {
 
 /// Writes a file to disk as it arrives, within the limits for uploads.
 async fn receive(site: &Site, url: &Url, purpose: Purpose) -> ApiResult<Job> {
-    let (files, body) = (&site.gateway.files, open(site, url.clone()).await?);
+    let files = &site.gateway.files;
+    let body = open(site, url.clone()).await?;
     let config = files.config();
-    let (picture_bytes, video_bytes) = (config.picture_bytes, config.video_bytes);
-    let (declared, bytes_max) = (body.size_hint().exact(), picture_bytes.max(video_bytes));
+    let picture_bytes = config.picture_bytes;
+    let video_bytes = config.video_bytes;
+    let declared = body.size_hint().exact();
+    let bytes_max = picture_bytes.max(video_bytes);
     if declared > Some(bytes_max) {
         return Err(failed("the file is too large"));
     }
     // The input and the output are on disk at the same time.
     let scratch = files.scratch(declared.unwrap_or(bytes_max).saturating_mul(2))?;
     let limits = Limits { picture_bytes, picture_pixels: config.picture_pixels, video_bytes };
-    let (mut job, mut chunks) = (Job::new(scratch, purpose, limits).await?, body.into_data_stream());
+    let mut job = Job::new(scratch, purpose, limits).await?;
+    let mut chunks = body.into_data_stream();
     while let Some(chunk) = timeout(STALL_MAX, chunks.next()).await.map_err(failed)? {
         job.write(&chunk.map_err(failed)?).await.map_err(failed)?;
     }

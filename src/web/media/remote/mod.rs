@@ -81,7 +81,8 @@ impl Source {
             (None, Ok(user)) => (Object::Account(user), user),
             (None, Err(_)) => return Ok(None),
         };
-        let (client, is_post) = (gateway.client(), matches!(owner, Object::Post(_)));
+        let client = gateway.client();
+        let is_post = matches!(owner, Object::Post(_));
         let name = purge::source_name(&owner, key);
         let url = client.read(reads::federation::media(owner, key)).await?;
         let Some((text, state)) = url.zip(client.account_state(author).await?) else { return Ok(None) };
@@ -152,7 +153,8 @@ async fn body(visitor: &Visitor, cached: CachedFile, bytes: Range<u64>) -> ApiRe
 impl RemoteMedia {
     /// Opens a file, which is fetched if necessary. While federation is off, only the cache is read.
     async fn get(&self, gateway: &Arc<Gateway>, source: &Source, variant: &'static str) -> ApiResult<CachedFile> {
-        let (site, key) = (Site::when_ready(gateway).await, source.key());
+        let site = Site::when_ready(gateway).await;
+        let key = source.key();
         if site.as_ref().is_some_and(|site| !source.is_allowed(site)) {
             return Err(ApiError::not_found());
         }
@@ -196,7 +198,9 @@ impl RemoteMedia {
         let file = |variant, path, rendition: Rendition| NewFile { variant, format: rendition.format, path };
         let mut files = vec![file(ORIGINAL, finished.output(), finished.processed.output)];
         files.extend(finished.processed.preview.map(|preview| file(PREVIEW, finished.preview(), preview)));
-        let (cache, key, bytes_max) = (Arc::clone(&self.cache), source.key(), site.federation.config.media_cache_bytes);
+        let cache = Arc::clone(&self.cache);
+        let key = source.key();
+        let bytes_max = site.federation.config.media_cache_bytes;
         let name = source.name.clone();
         blocking(move || cache.insert(key, &name, &files, bytes_max)).await
     }
