@@ -220,7 +220,8 @@ fn run_seeds<'scope>(
     let queue = Arc::new(Mutex::new((seeds, order)));
     for queue in std::iter::repeat_n(queue, jobs) {
         let next = move || {
-            let ((seeds, order), (sender, outcome)) = (&mut *queue.lock().unwrap(), mpsc::sync_channel(1));
+            let (seeds, order) = &mut *queue.lock().unwrap();
+            let (sender, outcome) = mpsc::sync_channel(1);
             let seed = seeds.next()?;
             order.send((seed, outcome)).ok().map(|()| (seed, sender))
         };
@@ -245,14 +246,21 @@ fn run_alone(options: Options) -> Outcome {
 fn report(arguments: &Arguments, seeds: u64, outcomes: impl Iterator<Item = (u64, Outcome)>) -> ExitCode {
     #[expect(clippy::disallowed_methods, reason = "measures the simulator, decides nothing in it")]
     let begun = Instant::now();
-    let (mut failures, mut runs, mut events, mut micros, mut longest) = (0_u64, 0_u64, 0, 0, 0);
-    let (mut repaired, mut privacy, mut private_runs) = (0, Tally::default(), 0);
-    let (mut apps, mut app_runs) = (AppTally::default(), 0);
+    let mut failures = 0_u64;
+    let mut runs = 0_u64;
+    let mut events = 0;
+    let mut micros = 0;
+    let mut longest = 0;
+    let mut repaired = 0;
+    let mut privacy = Tally::default();
+    let mut private_runs = 0;
+    let mut apps = AppTally::default();
+    let mut app_runs = 0;
     for (seed, outcome) in outcomes {
         SEED.set(seed);
         let options = arguments.options(seed);
         runs += 1;
-        if runs % 100 == 0 && stderr().is_terminal() {
+        if runs.is_multiple_of(100) && stderr().is_terminal() {
             eprint!("\r{runs} of {seeds} seeds, {failures} failed\r");
         }
         events += outcome.counts.events;

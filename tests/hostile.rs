@@ -367,7 +367,8 @@ fn is_refused(frame: ClientFrame) -> bool {
 #[test]
 fn a_token_or_cursor_of_more_origins_than_a_cluster_has_is_refused() {
     for (count, refused) in [(limits::TOKEN_ORIGINS_MAX, false), (limits::TOKEN_ORIGINS_MAX + 1, true)] {
-        let (long, none) = (SessionToken { vector: origins(count), hlc: Hlc::ZERO }, SessionToken::default());
+        let long = SessionToken { vector: origins(count), hlc: Hlc::ZERO };
+        let none = SessionToken::default();
         let asked = |token: &SessionToken, body| {
             ClientFrame::Request(Request { number: 1, token: token.clone(), key: None, body })
         };

@@ -184,7 +184,8 @@ fn documented_keys(markdown: &str) -> BTreeSet<(String, String)> {
 
 #[test]
 fn the_reference_lists_exactly_the_configuration_keys() {
-    let (parsed, documented) = (parser_keys(""), documented_keys(&read(&path("docs/reference/configuration.md"))));
+    let parsed = parser_keys("");
+    let documented = documented_keys(&read(&path("docs/reference/configuration.md")));
     assert!(parsed.contains(&("[[host.process]]".to_owned(), "addr".to_owned())), "{parsed:?}");
     let missing: Vec<_> = parsed.difference(&documented).collect();
     assert!(missing.is_empty(), "missing from the reference: {missing:?}");
@@ -249,7 +250,8 @@ fn describe(page: &mut String, command: &[&str]) {
 fn with_shared_options(sections: &str) -> String {
     let is_shared =
         |line: &&str| line.starts_with("- `--") && sections.lines().filter(|other| other == line).count() >= 3;
-    let (mut page, mut rest) = ("\n## Shared options\n\n".to_owned(), sections.to_owned());
+    let mut page = "\n## Shared options\n\n".to_owned();
+    let mut rest = sections.to_owned();
     for line in sections.lines().filter(is_shared).collect::<BTreeSet<_>>() {
         writeln!(page, "{line}").unwrap();
         let name = line.split('`').nth(1).unwrap();

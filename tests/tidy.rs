@@ -240,6 +240,27 @@ fn check_viewer(path: &str, code: &str) -> Vec<String> {
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }
 
+/// Finds statements like `let (a, b) = (x, y);`, whose reader must count commas to pair each name with its value.
+fn check_packing(path: &str, code: &str) -> Vec<String> {
+    let is_packed = |at: &usize| {
+        let value = after_tuple(&code[at + "let ".len()..]).and_then(|rest| rest.strip_prefix('='));
+        value.and_then(|value| after_tuple(value.trim_start())).is_some_and(|rest| rest.starts_with(';'))
+    };
+    let packed = code.match_indices("let (").map(|(at, _)| at).filter(is_packed);
+    packed.map(|at| format!("{path}:{}: bind one name per `let`", code[..at].matches('\n').count() + 1)).collect()
+}
+
+/// What follows the parentheses with which a text starts.
+fn after_tuple(text: &str) -> Option<&str> {
+    let mut depth = 1;
+    let inside = text.strip_prefix('(')?;
+    let end = inside.find(|c| {
+        depth += i32::from(c == '(') - i32::from(c == ')');
+        depth == 0
+    })?;
+    Some(inside[end + 1..].trim_start())
+}
+
 fn check_unsafe(path: &str, code: &str) -> Vec<String> {
     if UNSAFE_ALLOWED.contains(&path) {
         return Vec::new();
@@ -281,7 +302,9 @@ fn check_function_length(path: &str, code: &str) -> Vec<String> {
 
 /// Lines from the signature to the closing brace; none for a declaration without a body.
 fn function_length(lines: &[&str]) -> Option<usize> {
-    let (mut depth, mut brackets, mut open) = (0_i32, 0_i32, false);
+    let mut depth = 0_i32;
+    let mut brackets = 0_i32;
+    let mut open = false;
     for (number, line) in lines.iter().enumerate() {
         for c in line.chars() {
             match c {
@@ -408,6 +431,7 @@ fn the_source_is_tidy() {
             findings.extend(check_file_length(&path, &text));
             findings.extend(check_function_length(&path, &code));
             findings.extend(check_unsafe(&path, &code));
+            findings.extend(check_packing(&path, &code));
             findings.extend(check_imports(&path, &code));
             findings.extend(check_purity(&path, &code));
             findings.extend(check_viewer(&path, &code));
@@ -514,4 +538,10 @@ fn pages_that_name_missing_tests_are_found() {
     let found = check_test_names("README.md", page, |name| name == "a_test_that_exists");
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].contains("a_test_that_is_gone"));
+}
+
+#[test]
+fn packed_statements_are_found() {
+    let code = "let (a, b) = pair();\nlet (c, d) =\n    (f(a), b);\nlet (e, f) = (0..9).partition(g);\nlet (Some(h), i) = (c, d) else {};";
+    assert_eq!(check_packing("a.rs", code), ["a.rs:2: bind one name per `let`"]);
 }

@@ -74,8 +74,8 @@ impl Cluster {
             }
         }
         let log = options.log.clone().unwrap_or_else(|| folder.path().join("up.log"));
-        let (gateways, gaggle) =
-            (write_topology(&folder.path().join("topology.toml"))?, fs::canonicalize(&options.gaggle)?);
+        let gateways = write_topology(&folder.path().join("topology.toml"))?;
+        let gaggle = fs::canonicalize(&options.gaggle)?;
         let mut cluster = Self { hosts: Vec::new(), limits, gateways, gaggle, log, folder };
         HOSTS.iter().try_for_each(|_| cluster.start_a_host())?;
         let started = Instant::now();
@@ -105,7 +105,8 @@ impl Cluster {
 
     /// Starts the first host that is not running.
     pub(crate) fn start_a_host(&mut self) -> Result<()> {
-        let (host, log) = (self.hosts.len(), fs::File::options().create(true).append(true).open(&self.log)?);
+        let host = self.hosts.len();
+        let log = fs::File::options().create(true).append(true).open(&self.log)?;
         let mut up = self.command(Some(host));
         up.args(["up", "--host", HOSTS[host]]).stdout(log.try_clone()?).stderr(log);
         self.hosts.push(Host(up.spawn()?));
@@ -158,7 +159,8 @@ impl Cluster {
 
     /// The writes of records that the first host stores.
     pub(crate) fn record_rows(&self) -> Result<u64> {
-        let (store, mut count) = (LmdbStore::open_existing(&self.folder.path().join("data/a"), &seed::identity()?)?, 0);
+        let store = LmdbStore::open_existing(&self.folder.path().join("data/a"), &seed::identity()?)?;
+        let mut count = 0;
         store.read(&mut |rows| count = rows.count(Table::Settings))?;
         Ok(count)
     }
@@ -180,7 +182,8 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<()> {
 /// Leaves a file as a running host would have it: synced, and cached page by page. After `fs::copy`, the first commit
 /// would sync all of it, and later ones whole folios.
 fn copy_file(from: &Path, to: &Path) -> Result<()> {
-    let (mut from, mut to) = (BufReader::with_capacity(1 << 20, fs::File::open(from)?), fs::File::create(to)?);
+    let mut from = BufReader::with_capacity(1 << 20, fs::File::open(from)?);
+    let mut to = fs::File::create(to)?;
     let mut page = vec![0; rustix::param::page_size()];
     while let length @ 1.. = from.read(&mut page)? {
         to.write_all(&page[..length])?;
@@ -193,7 +196,8 @@ fn write_topology(path: &Path) -> Result<Vec<SocketAddr>> {
     let mut text = format!("cluster = '{}'\ndata = 'data'\ncerts = 'certs'\n", seed::identity()?.cluster);
     text += "[web]\nbehind_proxy = true\nurl = 'https://bench.example'\n";
     // All stay bound until the end, so that no port is chosen twice.
-    let (mut sockets, mut listeners) = (Vec::new(), Vec::new());
+    let mut sockets = Vec::new();
+    let mut listeners = Vec::new();
     for host in HOSTS {
         writeln!(text, "[[host]]\nname = '{host}'")?;
         for (number, role) in ROLES.into_iter().enumerate() {

@@ -47,9 +47,11 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     let large = measure(options, options.accounts).await?;
     println!("ACCOUNTS  REQUEST        CPU MS  PAGES READ  CPU RATIO");
     for results in small.iter().chain([&large]) {
-        let (accounts, base) = (results.accounts, small.as_ref().unwrap_or(&large));
+        let accounts = results.accounts;
+        let base = small.as_ref().unwrap_or(&large);
         for (((name, ..), cost), base) in KINDS.iter().zip(&results.costs).zip(&base.costs) {
-            let (millis, ratio) = (cost.cpu_seconds * 1e3, cost.cpu_seconds / base.cpu_seconds);
+            let millis = cost.cpu_seconds * 1e3;
+            let ratio = cost.cpu_seconds / base.cpu_seconds;
             println!("{accounts:>8}  {name:<13} {millis:>7.2} {:>11.1} {ratio:>10.2}", cost.pages);
         }
     }
@@ -76,10 +78,12 @@ struct Results {
 
 async fn measure(options: &Options, count: u64) -> Result<Results> {
     let habits = Habits::new(options, count)?;
-    let (shape, accounts) = (format!("{:?}", options.shape).to_lowercase(), habits.population());
+    let shape = format!("{:?}", options.shape).to_lowercase();
+    let accounts = habits.population();
     let name = format!("{shape}-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
-    let (mut random, duration) = (Random::new(options.seed), Duration::from_secs(options.seconds.unwrap_or(15)));
+    let mut random = Random::new(options.seed);
+    let duration = Duration::from_secs(options.seconds.unwrap_or(15));
     let mut results = Results { accounts: count, costs: Vec::new(), rates: None, errors: 0 };
     if !options.idle && options.memory_mb.is_some() {
         first_reads(&cluster, habits).await?;
@@ -94,14 +98,16 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
         let mut report = Report::begin(&cluster, streams).await?;
         let duration = if options.idle { Duration::ZERO } else { duration };
         let rates = mixed(options, &mut cluster, (habits, duration), &mut random, &mut report).await?;
-        (results.rates, results.errors) = ((!options.idle).then_some(rates), report.errors);
+        results.rates = (!options.idle).then_some(rates);
+        results.errors = report.errors;
     }
     Ok(results)
 }
 
 /// Prints the pages that home timelines take from the disk while all caches are empty.
 async fn first_reads(cluster: &Cluster, habits: Habits) -> Result<()> {
-    let (mut connection, before) = (Connection::open(cluster.gateways[0]).await?, cluster.pages_read());
+    let mut connection = Connection::open(cluster.gateways[0]).await?;
+    let before = cluster.pages_read();
     for number in 0..FIRST_READERS {
         if connection.call(&Request::home(habits.active(number))).await? != 200 {
             return Err("a first read failed".into());
@@ -159,7 +165,9 @@ async fn mixed(
 }
 
 fn request(random: &mut Random, habits: Habits, build: Build) -> Request {
-    let (accounts, posts, is_remote) = (habits.accounts, habits.posts(), habits.population().is_remote);
+    let accounts = habits.accounts;
+    let posts = habits.posts();
+    let is_remote = habits.population().is_remote;
     // Four of five requests come from the tenth of the active accounts that keeps returning.
     let stride = if random.below(5) == 0 { 1 } else { (habits.active_count() / RETURNING_MIN).clamp(1, 10) };
     let me = habits.active(random.below(habits.active_count() / stride) * stride);

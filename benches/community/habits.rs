@@ -42,7 +42,8 @@ pub(crate) struct Habits {
 
 impl Habits {
     pub(crate) fn new(options: &Options, accounts: u64) -> Result<Self> {
-        let (shape, accounts_min) = (options.shape, ACTIVE_MIN * ACCOUNTS_PER_MEMBER);
+        let shape = options.shape;
+        let accounts_min = ACTIVE_MIN * ACCOUNTS_PER_MEMBER;
         if shape == Shape::Fediverse && accounts < accounts_min {
             return Err(format!("the fediverse shape needs {accounts_min} accounts, not {accounts}").into());
         }
@@ -105,7 +106,8 @@ impl Habits {
 
     /// The API's id of the post with this number.
     pub(crate) fn status_id(self, post: u64) -> u64 {
-        let (posts, writes) = (self.kinds[0].2, self.writes_per_round());
+        let posts = self.kinds[0].2;
+        let writes = self.writes_per_round();
         let write = if post / posts < self.sorted_rounds() { post } else { post / posts * writes + post % posts };
         self.population().status_id(write)
     }
@@ -117,7 +119,8 @@ impl Habits {
             (0..self.accounts).flat_map(|one| vec![one; random.count(20).min(RECORDS_MAX) as usize]).collect();
         let mut history = History { random, habits: self, posts: 0, tickets, records: Default::default() };
         for (name, setting, mean) in self.kinds {
-            let (before, count) = (seeder.flush()?, self.sorted_rounds() * mean);
+            let before = seeder.flush()?;
+            let count = self.sorted_rounds() * mean;
             (0..count).try_for_each(|_| history.write(seeder, setting))?;
             let bytes = (seeder.flush()? - before) / count;
             seeder.note(&format!("{bytes} bytes per {name}"));
@@ -169,7 +172,8 @@ impl History {
     /// Three of ten posts are replies, and one has a hashtag.
     fn post(&mut self, seeder: &mut Seeder) -> Result<()> {
         let parent = (self.posts > 0 && self.random.below(10) < 3).then(|| self.recent_post());
-        let (random, accounts) = (&mut self.random, self.habits.accounts);
+        let random = &mut self.random;
+        let accounts = self.habits.accounts;
         // Popular accounts post more, but everybody posts.
         let author = if random.below(4) == 0 { random.rank(accounts) } else { random.below(accounts) };
         let mut words: Vec<String> = (0..4 + random.below(18)).map(|_| word(random.rank(VOCABULARY))).collect();

@@ -18,7 +18,9 @@ impl Request {
 
     /// It has an idempotency key, so a retry at another gateway has no second effect.
     pub(crate) fn post(account: u64, path: &str, form: &str) -> Self {
-        let (headers, key, length) = (headers(account), uuid::Uuid::now_v7(), form.len());
+        let headers = headers(account);
+        let key = uuid::Uuid::now_v7();
+        let length = form.len();
         Self(format!(
             "POST {path} HTTP/1.1\r\n{headers}idempotency-key: {key}\r\n\
              content-type: application/x-www-form-urlencoded\r\ncontent-length: {length}\r\n\r\n{form}"
@@ -44,7 +46,8 @@ impl Request {
 
 /// Each account claims its own address, because some limits are per address.
 fn headers(account: u64) -> String {
-    let (token, address) = (seed::token(account), Ipv4Addr::from((10 << 24) + account as u32));
+    let token = seed::token(account);
+    let address = Ipv4Addr::from((10 << 24) + account as u32);
     format!("host: bench.example\r\nauthorization: Bearer {token}\r\nx-forwarded-for: {address}\r\n")
 }
 

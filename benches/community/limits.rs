@@ -16,7 +16,8 @@ pub(crate) struct Limits(Vec<PathBuf>);
 impl Limits {
     /// `data` is a folder on the disk to limit.
     pub(crate) fn new(options: &Options, host: &str, data: &Path) -> Result<Self> {
-        let (mut limits, name) = (Self(Vec::new()), format!("gaggle-community-{}-{host}", std::process::id()));
+        let mut limits = Self(Vec::new());
+        let name = format!("gaggle-community-{}-{host}", std::process::id());
         if let Some(megabytes) = options.memory_mb {
             // On tmpfs, no page could be evicted.
             disk_of(data)?;

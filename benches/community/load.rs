@@ -51,7 +51,8 @@ impl Random {
 
 /// The gateways that a client tries in turn. The clients of a dead one spread evenly over the others.
 fn gateways_of(cluster: &Cluster, client: usize) -> Vec<SocketAddr> {
-    let (mut gateways, count) = (cluster.gateways.clone(), cluster.gateways.len());
+    let mut gateways = cluster.gateways.clone();
+    let count = cluster.gateways.len();
     gateways.rotate_left(client % count);
     gateways[1..].rotate_left(client / count % (count - 1));
     gateways
@@ -103,7 +104,8 @@ impl Client {
 
     /// Sends one request after another. Returns the latencies of the successful ones, and the number of the others.
     async fn run(mut self, mut schedule: Schedule, mut next: impl FnMut() -> Request) -> Result<(Histogram<u64>, u64)> {
-        let (mut micros, mut errors) = (Histogram::new(3)?, 0);
+        let mut micros = Histogram::new(3)?;
+        let mut errors = 0;
         while let Some(start) = schedule.next().await {
             let request = next();
             let late = |_| format!("no response to {}", request.first_line());
@@ -186,7 +188,8 @@ impl Load {
         random: &mut Random,
         next: impl Fn(&mut Random) -> Request + Copy + Send + 'static,
     ) -> Self {
-        let (start, end) = (Instant::now(), Arc::default());
+        let start = Instant::now();
+        let end = Arc::default();
         let client = |number| {
             let mut random = Random::new(random.0.next_u64());
             let due = start - interval.mul_f64(random.fraction());
@@ -206,7 +209,8 @@ impl Load {
         let mut warm_up = WarmUp::new(cluster);
         let mut round = || Self::start(cluster, (clients, duration / 4), random, next).finish(cluster);
         while warm_up.continues(cluster, round().await?.micros.len() as f64) {}
-        let (cpu_seconds, pages) = (cluster.cpu_seconds(), cluster.pages_read());
+        let cpu_seconds = cluster.cpu_seconds();
+        let pages = cluster.pages_read();
         let measured = Self::start(cluster, (clients, duration), random, next).finish(cluster).await?;
         if measured.errors > 0 {
             return Err("some requests failed".into());
@@ -219,7 +223,9 @@ impl Load {
     }
 
     pub(crate) async fn finish(mut self, cluster: &Cluster) -> Result<Measured> {
-        let (mut micros, mut errors, mut megabytes) = (Histogram::new(3)?, 0, cluster.anonymous_megabytes());
+        let mut micros = Histogram::new(3)?;
+        let mut errors = 0;
+        let mut megabytes = cluster.anonymous_megabytes();
         loop {
             cluster.check_memory()?;
             match timeout(Duration::from_millis(500), self.clients.join_next()).await {
@@ -248,11 +254,13 @@ pub(crate) struct Streams {
 impl Streams {
     /// Returns when each of these accounts has one.
     pub(crate) async fn open(cluster: &Cluster, accounts: impl Iterator<Item = u64>) -> Result<Self> {
-        let (mut streams, connecting) = (Self::default(), Arc::new(Semaphore::new(CONNECTING_MAX)));
+        let mut streams = Self::default();
+        let connecting = Arc::new(Semaphore::new(CONNECTING_MAX));
         for (number, account) in accounts.enumerate() {
             let mut client = Client { gateways: gateways_of(cluster, number), connection: None };
-            let (open, events, connecting) =
-                (Arc::clone(&streams.open), Arc::clone(&streams.events), Arc::clone(&connecting));
+            let open = Arc::clone(&streams.open);
+            let events = Arc::clone(&streams.events);
+            let connecting = Arc::clone(&connecting);
             streams.tasks.spawn(async move {
                 while let Ok(permit) = connecting.acquire().await {
                     let (200, mut connection) = client.call(&Request::get(account, "/api/v1/streaming/user")).await

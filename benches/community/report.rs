@@ -29,7 +29,8 @@ impl Report {
         let Measured { micros, errors, seconds, megabytes } = load.finish(cluster).await?;
         let [p50, p99, worst] = [0.5, 0.99, 1.0].map(|quantile| micros.value_at_quantile(quantile) as f64 / 1e3);
         let [rate, events] = [micros.len(), self.streams.take_events()].map(|count| count as f64 / seconds);
-        let (open, failovers) = (self.streams.count(), self.take_failovers(cluster).await?);
+        let open = self.streams.count();
+        let failovers = self.take_failovers(cluster).await?;
         println!(
             "{name:<13} {seconds:>7.1} {rate:>11.0} {p50:>7.1} {p99:>7.1} {worst:>9.0} {errors:>7} {failovers:>10} \
              {open:>8} {events:>9.0} {megabytes:>18}"
@@ -39,7 +40,8 @@ impl Report {
     }
 
     async fn take_failovers(&mut self, cluster: &Cluster) -> Result<u64> {
-        let (hosts, before) = (cluster.status().await?, self.epochs.iter().sum::<u64>());
+        let hosts = cluster.status().await?;
+        let before = self.epochs.iter().sum::<u64>();
         for (host, epoch) in self.epochs.iter_mut().enumerate() {
             *epoch = hosts[host]["epoch"].as_u64().unwrap_or(0).max(*epoch);
         }

@@ -99,7 +99,8 @@ pub(crate) fn store(
     if !folder.exists() {
         fs::create_dir_all(parent)?;
         let draft = tempfile::tempdir_in(parent)?;
-        let (new, older) = (draft.path().join("a"), (1..options.cluster_version).map(kept).rfind(|one| one.exists()));
+        let new = draft.path().join("a");
+        let older = (1..options.cluster_version).map(kept).rfind(|one| one.exists());
         older.iter().try_for_each(|older| copy(older, &new))?;
         let mut seeder = Seeder::open(&new, options.cluster_version, accounts)?;
         if older.is_none() {
@@ -137,7 +138,8 @@ impl Seeder {
     fn open(folder: &Path, version: u16, accounts: Accounts) -> Result<Self> {
         let store = LmdbStore::open(folder, &identity()?)?;
         let epoch = store.take_epoch(&WriterMark { process: "seeder".parse()?, pid: 1, version: 1 })?.epoch;
-        let (origin, started) = (Origin { host: identity()?.host, incarnation: 1 }, Instant::now());
+        let origin = Origin { host: identity()?.host, incarnation: 1 };
+        let started = Instant::now();
         let (users, posts, writes, entries, uncommitted, notes) = Default::default();
         let seeder =
             Self { store, epoch, origin, accounts, users, posts, writes, entries, uncommitted, notes, started };
@@ -146,7 +148,8 @@ impl Seeder {
     }
 
     fn register(&mut self, account: u64) -> Result<()> {
-        let (uri, is_remote) = (actor_uri(account), (self.accounts.is_remote)(account));
+        let uri = actor_uri(account);
+        let is_remote = (self.accounts.is_remote)(account);
         let key = if is_remote { remote_key(&uri) } else { token_key(&token(account)) };
         self.users.push(UserId::of(&key));
         self.write(account, Payload::Register(Register { key, name: format!("u{account}").parse()? }))?;
@@ -155,19 +158,22 @@ impl Seeder {
         }
         let profile = RemoteProfile { uri: uri.clone(), ..RemoteProfile::default() };
         let (profile, _) = Body::split(&uri, &profile, usize::MAX).ok_or("a profile is too long")?;
-        let (handle, inbox) = (format!("u{account}@{}", domain(account)), format!("{uri}/inbox"));
+        let handle = format!("u{account}@{}", domain(account));
+        let inbox = format!("{uri}/inbox");
         let actor = v2::Value::of(&RemoteActor { uri, handle, inbox, profile, ..RemoteActor::default() });
         let mut payload =
             Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value: Value::Off }).into();
         if let v2::Payload::Record(record) = &mut payload {
-            (record.collection, record.value) = (Collection::RemoteActor, actor);
+            record.collection = Collection::RemoteActor;
+            record.value = actor;
         }
         let at = Wall(self.accounts.time(self.writes).0 - 1);
         self.push(account, at, &request_id(at), &payload)
     }
 
     pub(crate) fn post(&mut self, account: u64, text: &str, parent: Option<u64>) -> Result<()> {
-        let (at, author) = (self.accounts.time(self.writes), self.users[account as usize]);
+        let at = self.accounts.time(self.writes);
+        let author = self.users[account as usize];
         let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
         let mut payload = Payload::Post(Post { reply_to, ..Post::new(text.parse()?) }).into();
         let mut id = PostId { author, request: request_id(at) };
@@ -222,7 +228,8 @@ impl Seeder {
             self.flush()?;
         }
         self.entries += 1;
-        let (id, user) = (EntryId { origin: self.origin, seq: Seq(self.entries) }, self.users[account as usize]);
+        let id = EntryId { origin: self.origin, seq: Seq(self.entries) };
+        let user = self.users[account as usize];
         // The fields of an entry. Its public type has only the payloads of version 1.
         self.uncommitted.push(gaggle::convert::encode(&(
             id,

@@ -28,7 +28,8 @@ const OWN_READS: u32 = 1_500;
 
 pub(crate) async fn run(options: &Options) -> Result<()> {
     let scaled = |size: u64| size * options.accounts.min(100_000) / 100_000;
-    let (likes, follows) = ([10, scaled(1_200), scaled(12_000)], [20, scaled(600), scaled(2_000)]);
+    let likes = [10, scaled(1_200), scaled(12_000)];
+    let follows = [20, scaled(600), scaled(2_000)];
     let accounts = CROWD + likes[2];
     let cluster =
         Cluster::start(options, ("shapes", Accounts::local(accounts)), |seeder| fill(seeder, likes, follows)).await?;
@@ -50,7 +51,8 @@ pub(crate) async fn run(options: &Options) -> Result<()> {
     meter.compare("  while those accounts post", follows, mixed(home, post)).await?;
 
     let unrelated = |random: &mut Random| Request::publish(random.below(READERS));
-    let (mut alone, mut beside) = (f64::MAX, f64::MAX);
+    let mut alone = f64::MAX;
+    let mut beside = f64::MAX;
     for _ in 0..TURNS {
         alone = alone.min(meter.cost(unrelated).await?);
         let _streams = Streams::open(&meter.cluster, CROWD..CROWD + scaled(2_000)).await?;
@@ -124,8 +126,8 @@ async fn overwrites(options: &Options, times: u64) -> Result<()> {
         }
         Ok(())
     };
-    let (cluster, start) =
-        (Cluster::start(options, (&format!("overwrites-{times}"), Accounts::local(4)), fill).await?, Instant::now());
+    let cluster = Cluster::start(options, (&format!("overwrites-{times}"), Accounts::local(4)), fill).await?;
+    let start = Instant::now();
     let wait = Duration::from_secs(options.compaction_seconds);
     eprintln!("waiting up to {wait:?} for compaction");
     while cluster.record_rows()? > PAGE && start.elapsed() < wait {
@@ -143,7 +145,9 @@ async fn overwrites(options: &Options, times: u64) -> Result<()> {
     {
         let mut costs = Vec::new();
         for (account, size) in (first..).zip([1, times]) {
-            let (before, start, mut count) = (cluster.cpu_seconds(), Instant::now(), 0);
+            let before = cluster.cpu_seconds();
+            let start = Instant::now();
+            let mut count = 0;
             while count < OWN_READS && start.elapsed().as_secs() < options.seconds.unwrap_or(1) {
                 if connection.call(&Request::get(account, path)).await? != 200 {
                     return Err(format!("{path}: {}", String::from_utf8_lossy(&connection.body)).into());

@@ -43,7 +43,8 @@ pub(crate) async fn back_up(cluster: &Cluster, load: Load, report: &mut Report) 
 
 /// The last host must have been killed.
 pub(crate) async fn replace(cluster: &mut Cluster, load: Load, report: &mut Report) -> Result<()> {
-    let (last, data) = (HOSTS.len() - 1, cluster.folder.path().join("data"));
+    let last = HOSTS.len() - 1;
+    let data = cluster.folder.path().join("data");
     let entries = cluster.status().await?[0]["entries"].as_u64().ok_or("the first host is down")?;
     // Deleting a large file would disturb the disk, which all hosts share.
     fs::rename(data.join(HOSTS[last]), data.join("replaced"))?;

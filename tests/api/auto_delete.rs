@@ -31,7 +31,8 @@ fn mark(user: &App, action: &str, status: Value) -> Value {
 async fn old_posts_are_deleted_unless_an_exception_keeps_them() {
     let site = Site::start();
     wait_for_current_version(&site.anonymous());
-    let ([ann, bob, cat], mut browser) = (site.users(["ann", "bob", "cat"]), Browser::at(&site.gateway()));
+    let [ann, bob, cat] = site.users(["ann", "bob", "cat"]);
+    let mut browser = Browser::at(&site.gateway());
     let kept = [
         mark(&ann, "pin", ann.post("pinned")),
         mark(&ann, "favourite", ann.post("liked")),
@@ -55,7 +56,8 @@ async fn old_posts_are_deleted_unless_an_exception_keeps_them() {
     assert!(exists(&young));
 
     browser.log_in("ann", PASSWORD, "").ok();
-    let (mut policy, now) = (browser.get(POLICY).ok(), jiff::Timestamp::now().as_second());
+    let mut policy = browser.get(POLICY).ok();
+    let now = jiff::Timestamp::now().as_second();
     let mut save = |changes: Value| {
         policy.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
         browser.send("PUT", POLICY, &policy)
@@ -88,7 +90,8 @@ fn send(browser: &mut Browser, method: &str, path: &str, changes: Value) -> Repl
 
 fn log_in(site: &Site, name: &str) -> (App, Browser) {
     wait_for_current_version(&site.anonymous());
-    let ([user], mut browser) = (site.users([name]), Browser::at(&site.gateway()));
+    let [user] = site.users([name]);
+    let mut browser = Browser::at(&site.gateway());
     browser.log_in(name, PASSWORD, "").ok();
     (user, browser)
 }
@@ -118,7 +121,8 @@ async fn a_wider_policy_waits_for_a_day_unless_the_request_is_understood_and_has
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_recovery_of_a_stolen_account_ends_its_policy() {
     let site = Site::start();
-    let ((ann, mut browser), (_, mut admin)) = (log_in(&site, "ann"), log_in(&site, "bob"));
+    let (ann, mut browser) = log_in(&site, "ann");
+    let (_, mut admin) = log_in(&site, "bob");
     site.gaggle(&["admin", "grant", "bob", "--json"]).await.json();
     send(&mut browser, "PUT", POLICY, json!({})).ok();
     let link = admin.post(&format!("/api/gaggle/admin/accounts/{}/reset_link", ann.id), json!({})).ok();

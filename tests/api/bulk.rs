@@ -22,7 +22,8 @@ const SCOPES: &str = "read+write+admin:read+admin:write";
 /// The admin Ann, who has four remote followers, and the user Eve.
 async fn start() -> (Site, App, App) {
     let site = Site::start();
-    let ([ann, eve], operator) = (site.users(["ann", "eve"]), site.operator().await);
+    let [ann, eve] = site.users(["ann", "eve"]);
+    let operator = site.operator().await;
     let ann = with_scopes(&ann, SCOPES);
     act(&ann, "/api/gaggle/admin/offer");
     let followee = operator.profile(Some("ann".into())).await.unwrap().user;
@@ -156,7 +157,8 @@ async fn a_selection_is_suspended_and_restored_with_its_reports() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_action_needs_a_role_and_an_explicit_selection() {
     let (_site, ann, eve) = start().await;
-    let (eve, body) = (with_scopes(&eve, SCOPES), json!({"type": "silence", "account_ids": [ann.id, id(&ann, "u0")]}));
+    let eve = with_scopes(&eve, SCOPES);
+    let body = json!({"type": "silence", "account_ids": [ann.id, id(&ann, "u0")]});
     assert_eq!(eve.ask("POST", ACTIONS, &body.to_string()).0, 403);
     ann.call("PUT", &format!("/api/gaggle/admin/roles/{}", eve.id), "", &json!({"role": "moderator"}));
     finished(&eve, &eve.call("POST", ACTIONS, "", &body));
@@ -189,7 +191,8 @@ async fn an_action_needs_a_role_and_an_explicit_selection() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_runs_an_action_whose_client_has_gone() {
     let (site, ann, _) = start().await;
-    let (operator, id) = (site.operator().await, key_of("action"));
+    let operator = site.operator().await;
+    let id = key_of("action");
     let order = BulkOrder { measure: Measure::Suspend, by: None, text: String::new(), subject: None };
     let eve = operator.profile(Some("eve".into())).await.unwrap().user;
     // The list takes several requests. Unknown accounts are skipped.

@@ -17,8 +17,10 @@ const BLOCKS: &str = "/api/v1/domain_blocks";
 
 /// Stores the remote account `uNUMBER`, which follows a local one.
 pub(crate) async fn add_follower(operator: &Client, domain: &str, number: u32, followee: UserId) {
-    let (uri, handle) = (format!("https://{domain}/{number}"), format!("u{number}@{domain}"));
-    let (remote, follow) = (operator.as_remote(&uri), format!("{uri}/follow"));
+    let uri = format!("https://{domain}/{number}");
+    let handle = format!("u{number}@{domain}");
+    let remote = operator.as_remote(&uri);
+    let follow = format!("{uri}/follow");
     let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, ..RemoteActor::default() };
     let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
     remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
@@ -47,7 +49,8 @@ fn blocks_are_normalised_listed_in_pages_and_private() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_removes_every_follower_at_that_server() {
     let site = Site::start();
-    let ([ann], operator) = (site.users(["ann"]), site.operator().await);
+    let [ann] = site.users(["ann"]);
+    let operator = site.operator().await;
     let followee = operator.profile(Some("ann".into())).await.unwrap().user;
     // More than one page of followers.
     for (number, domain) in (0..120).map(|number| (number, "spam.example")).chain([(0, "notspam.example")]) {
@@ -68,7 +71,8 @@ async fn a_block_removes_every_follower_at_that_server() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_imported_list_blocks_its_domains_and_a_job_ends_their_follows() {
     let site = Site::start();
-    let ([ann], operator) = (site.users(["ann"]), site.operator().await);
+    let [ann] = site.users(["ann"]);
+    let operator = site.operator().await;
     let followee = operator.profile(Some("ann".into())).await.unwrap().user;
     for domain in ["spam.example", "loud.example"] {
         add_follower(&operator, domain, 0, followee).await;

@@ -242,7 +242,9 @@ fn check_versions(intruder: &Intruder) {
 fn check_password(intruder: &Intruder, anns: &str) {
     let headers = [OWN_PAGE, ("cookie", anns)];
     let change = |password| json!({"current_password": "correct horse", "password": password});
-    let (stolen, right, late) = (json!({"password": "stolen horse"}), change("better horse"), change("late horse"));
+    let stolen = json!({"password": "stolen horse"});
+    let right = change("better horse");
+    let late = change("late horse");
     for (method, path, body, expected) in [
         ("POST", "/api/gaggle/password", &stolen, 422),
         ("DELETE", "/api/gaggle/account", &stolen, 422),

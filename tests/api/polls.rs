@@ -220,7 +220,8 @@ async fn embeds(cluster: &Cluster, name: &str) -> Vec<Value> {
     let client = Client::connect(cluster.options().identity(Identity::generate().unwrap())).await.unwrap();
     let posts = client.page(Timeline::By(name.to_owned()), PageOf::Newest { before: None }, 40).await.unwrap();
     let embed = |post: PostView| {
-        let (poll, quote) = (post.details.poll.map(|view| (view.poll, view.voters, view.counts)), post.details.quote);
+        let poll = post.details.poll.map(|view| (view.poll, view.voters, view.counts));
+        let quote = post.details.quote;
         json!([post.text, poll, quote.map(|quote| quote.state), post.details.quote_policy])
     };
     posts.into_iter().map(embed).collect()
@@ -234,7 +235,8 @@ async fn check_export(cluster: &Cluster) {
     target.gaggle(&["import", "all.jsonl", "--json"]).await.json();
     target.wait("converged", |status| status.is_converged()).await;
     for name in ["ann", "bob", "cat", "dan"] {
-        let (before, after) = (embeds(cluster, name).await, embeds(&target, name).await);
+        let before = embeds(cluster, name).await;
+        let after = embeds(&target, name).await;
         assert!(!before.is_empty() && before.len() == after.len(), "{before:?} {after:?}");
         assert!(before.iter().all(|post| after.contains(post)), "{before:?} {after:?}");
     }

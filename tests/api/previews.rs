@@ -25,7 +25,8 @@ fn awkward_pages(title: &str) -> [(&'static str, Vec<u8>); 6] {
     let page = format!("<meta charset=Shift_JIS><title>{title}</title>");
     let shift_jis = encoding_rs::SHIFT_JIS.encode(&page).0.into_owned();
     // It expands to more than is read of a page.
-    let (long, level) = (page.clone() + &" ".repeat(2 << 20), flate2::Compression::fast());
+    let long = page.clone() + &" ".repeat(2 << 20);
+    let level = flate2::Compression::fast();
     let all = |encoder: &mut dyn Read| BufReader::new(encoder).bytes().map(Result::unwrap).collect();
     [
         ("content-type: text/html; charset=utf-8", shift_jis.clone()),

@@ -129,7 +129,8 @@ fn a_message_that_was_read_outlasts_an_unfollow() {
 fn a_silenced_account_must_ask_to_follow_and_to_write() {
     let site = Site::start();
     let [ada, ann, bob, eve] = site.users(["ada", "ann", "bob", "eve"]);
-    let (admin, path) = (appoint(&ada), format!("/api/v1/admin/accounts/{}", eve.id));
+    let admin = appoint(&ada);
+    let path = format!("/api/v1/admin/accounts/{}", eve.id);
     act(&eve, &account(&ada, "follow"));
     admin.call("POST", &format!("{path}/action"), "", &json!({"type": "silence"}));
     assert_eq!(act(&eve, &account(&ada, "follow"))["following"], true, "an earlier follow stays");
@@ -155,13 +156,16 @@ fn a_silenced_account_must_ask_to_follow_and_to_write() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_remote_account_is_as_old_as_its_server_says() {
     let site = Site::start();
-    let ([ann], operator) = (site.users(["ann"]), site.operator().await);
+    let [ann] = site.users(["ann"]);
+    let operator = site.operator().await;
     let followee = operator.profile(Some("ann".into())).await.unwrap().user;
     set_policy(&ann, "for_new_accounts", "filter");
     let days_ago = |days: u64| Some(Wall(operator.cluster_time().0 - days * 86_400_000_000));
     for (name, published) in [("bob", days_ago(3_000)), ("old", days_ago(31)), ("new", days_ago(29)), ("none", None)] {
-        let (uri, handle) = (format!("https://far.example/{name}"), format!("{name}@far.example"));
-        let (remote, follow) = (operator.as_remote(&uri), format!("{uri}/follow"));
+        let uri = format!("https://far.example/{name}");
+        let handle = format!("{name}@far.example");
+        let remote = operator.as_remote(&uri);
+        let follow = format!("{uri}/follow");
         let head = tagged::encode(&RemoteProfile { uri: uri.clone(), published, ..RemoteProfile::default() });
         let profile = Body { head, parts: Vec::new() };
         let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, profile, ..RemoteActor::default() };
@@ -176,7 +180,8 @@ async fn a_remote_account_is_as_old_as_its_server_says() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_filter_hides_is_neither_pushed_nor_unread() {
     let site = Site::behind_proxy(&format!("{OPEN}[outbound]\nallow_private = true"));
-    let (service, [ann, bob, cat]) = (PushService::start().await, site.users(["ann", "bob", "cat"]));
+    let service = PushService::start().await;
+    let [ann, bob, cat] = site.users(["ann", "bob", "cat"]);
     for user in [&ann, &cat] {
         assert_eq!(subscribe(&push_token(user), &format!("http://{}/{}", service.addr, user.name), "").status, 200);
     }

@@ -43,8 +43,10 @@ fn check_accounts(ann: &App, bob: &App) {
     // Nor can those that choose the language of a post by it.
     assert_eq!(ann.get("/api/v1/preferences")["posting:default:language"], "en");
     // Some apps send an array, others keys of their own.
-    let (fields, expected) = (json!([{"name": "t\u{1b}ea", "value": "green"}]), json!({"name": "tea"}));
-    let (empty, keyed) = (json!({"0": {"name": "", "value": ""}}), json!({"420": fields[0]}));
+    let fields = json!([{"name": "t\u{1b}ea", "value": "green"}]);
+    let expected = json!({"name": "tea"});
+    let empty = json!({"0": {"name": "", "value": ""}});
+    let keyed = json!({"420": fields[0]});
     for (fields, nothing) in [(&fields, &empty), (&keyed, &json!({}))] {
         let me = ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"fields_attributes": fields}));
         assert_eq!(me["source"]["fields"][0]["name"], expected["name"], "{me}");
@@ -93,7 +95,8 @@ fn check_posts(ann: &App, bob: &App) {
 fn check_muted(ann: &App, others: [&App; 2]) {
     let [bob, carl] = others;
     let first = bob.post("who has seen the kettle?");
-    let (muted, path) = (reply(carl, &first, "not me"), format!("/api/v1/accounts/{}", carl.id));
+    let muted = reply(carl, &first, "not me");
+    let path = format!("/api/v1/accounts/{}", carl.id);
     let last = reply(bob, &muted, "then who?");
     ann.call("POST", &format!("{path}/mute"), "", &Value::Null);
     let context = ann.get(&format!("/api/v1/statuses/{}/context", text(&last["id"])));
@@ -169,7 +172,8 @@ fn check_public_timeline(ann: &App, bob: &App) {
 
 /// Apps stop at an empty page, so a page is filled even if most posts are filtered out.
 fn check_profile(ann: &App, carl: &App) {
-    let (story, question) = (carl.post("a story"), ann.post("what do you do?"));
+    let story = carl.post("a story");
+    let question = ann.post("what do you do?");
     reply(carl, &story, "its end");
     for number in 0..9 {
         reply(carl, &question, &format!("I do {number}"));
@@ -205,7 +209,8 @@ fn check_long_run_of_replies(ann: &App, bob: &App) {
     bob.call("POST", &format!("/api/v1/statuses/{}/favourite", text(&question["id"])), "", &Value::Null);
     std::thread::scope(|scope| {
         for part in 0..8 {
-            let (bob, question) = (bob.clone(), &question);
+            let bob = bob.clone();
+            let question = &question;
             scope.spawn(move || (0..140).for_each(|number| drop(reply(&bob, question, &format!("{part} {number}")))));
         }
     });
@@ -252,7 +257,8 @@ fn a_new_post_is_found_at_another_gateway() {
     let mut late = 0;
     for number in 0..30 {
         let id = text(&ann.post(&format!("gateway {number}"))["id"]);
-        let (path, asked) = (format!("/api/v1/statuses/{id}"), Instant::now());
+        let path = format!("/api/v1/statuses/{id}");
+        let asked = Instant::now();
         let (status, answer) = elsewhere.ask("GET", &path, "");
         // A gateway waits only so long for a slow host.
         let has_waited = status == 404 && asked.elapsed() >= gaggle_base::limits::TOKEN_WAIT;
@@ -379,7 +385,8 @@ fn log_in(who: &App) -> String {
 
 /// Using the web UI renews its cookie. An app's token never becomes a cookie.
 fn check_cookie(ann: &App) {
-    let (address, cookie) = (format!("http://{}/api/v1/accounts/verify_credentials", ann.gateways[0]), log_in(ann));
+    let address = format!("http://{}/api/v1/accounts/verify_credentials", ann.gateways[0]);
+    let cookie = log_in(ann);
     let renewed = |name, value: &str| {
         ureq::get(&address).header(name, value).call().unwrap().headers().get("set-cookie").cloned()
     };
@@ -424,7 +431,8 @@ fn check_access(ann: &App) {
 }
 
 fn check_errors(ann: &App) {
-    let (long, many) = ("9".repeat(300), "x".repeat(100_000));
+    let long = "9".repeat(300);
+    let many = "x".repeat(100_000);
     let me = format!("/api/v1/accounts/{}", ann.id);
     let long_field = json!({"fields_attributes": {"0": {"name": "tea", "value": long}}}).to_string();
     for (method, path, body, expected) in [

@@ -21,7 +21,8 @@ fn twice(user: &App, key: &str, method: &str, path: &str, body: &Value) -> Value
 fn check_retries([ann, bob]: &[App; 2], key: impl Fn() -> String) {
     let poll = json!({"status": key(), "poll": {"options": ["yes", "no"], "expires_in": 600}});
     let post = ann.call("POST", "/api/v1/statuses", "", &poll);
-    let (votes, choice) = (format!("/api/v1/polls/{}/votes", text(&post["poll"]["id"])), json!({"choices": [0]}));
+    let votes = format!("/api/v1/polls/{}/votes", text(&post["poll"]["id"]));
+    let choice = json!({"choices": [0]});
     assert_eq!(twice(bob, &key(), "POST", &votes, &choice)["votes_count"], 1);
     assert_eq!(bob.ask("POST", &votes, &choice.to_string()).0, 422, "without the key it is a second vote");
 
@@ -40,7 +41,8 @@ fn check_retries([ann, bob]: &[App; 2], key: impl Fn() -> String) {
 
     let edited = ann.post(&key());
     twice(ann, &key(), "PUT", &status(&edited, ""), &json!({"status": "edited"}));
-    let (delete, path) = (key(), status(&edited, ""));
+    let delete = key();
+    let path = status(&edited, "");
     let [first, retry] = [(); 2].map(|()| ann.call("DELETE", &path, &delete, &json!({})));
     for field in ["id", "uri", "text", "content", "created_at", "edited_at", "visibility"] {
         assert_eq!(retry[field], first[field], "{field}");
@@ -79,9 +81,11 @@ fn a_retry_with_its_key_gets_the_first_response_and_has_no_second_effect() {
 fn a_key_counts_for_an_hour_a_uuid_for_a_week_and_that_of_a_new_post_for_ever() {
     let site = Site::start();
     let [ann, bob] = site.users(["ann", "bob"]);
-    let (hash, uuid) = ("9e107d9d372b46829d81d3542a419d6a", "9e107d9d-372b-4682-9d81-d3542a419d6a");
+    let hash = "9e107d9d372b46829d81d3542a419d6a";
+    let uuid = "9e107d9d-372b-4682-9d81-d3542a419d6a";
     for (key, lifetime) in [(hash, Duration::from_hours(1)), (uuid, Duration::from_hours(7 * 24))] {
-        let (post, margin) = (ann.post(key), Duration::from_secs(120));
+        let post = ann.post(key);
+        let margin = Duration::from_secs(120);
         // Returns whether the edit and the like took effect, and the ids of what was created.
         let repeat = || {
             ann.call("PUT", &status(&post, ""), "", &json!({"status": "closed"}));

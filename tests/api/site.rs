@@ -61,20 +61,25 @@ impl Site {
 
     fn of_hosts(hosts: &[(&str, u16)], settings: &str) -> Self {
         gaggle_media::set_program(cli::binary());
-        let (cluster, mut text) = (Cluster::prepare(Ups::One), format!("cluster = 'lenss'\n{settings}\n"));
+        let cluster = Cluster::prepare(Ups::One);
+        let mut text = format!("cluster = 'lenss'\n{settings}\n");
         for ((host, number), http) in hosts.iter().zip(cluster.gateways()) {
             let process =
                 format!("id = 'W{number}', role = 'worker', addr = '{}', http = '{http}'", cluster.addr(*number));
             writeln!(text, "[[host]]\nname = '{host}'\nprocess = [{{ {process} }}]").unwrap();
         }
-        let (file, clock, stop) = (cluster.topology(), Clock::default(), CancellationToken::new());
+        let file = cluster.topology();
+        let clock = Clock::default();
+        let stop = CancellationToken::new();
         std::fs::write(&file, &text).unwrap();
         let (topology, settings) = topology::load(&file).unwrap_or_else(|| panic!("invalid topology: {text}"));
         // All keys must exist before the first host starts.
         let engines = Vec::from_iter(topology.processes().map(|process| Engine::new(&file, process.id, clock)));
         let store = Arc::clone(&engines[0].store);
         let threads = Vec::from_iter(engines.into_iter().map(|engine| {
-            let (file, settings, stop) = (file.clone(), settings.clone(), stop.clone());
+            let file = file.clone();
+            let settings = settings.clone();
+            let stop = stop.clone();
             thread::Builder::new()
                 .stack_size(STACK_BYTES)
                 .spawn(move || run_host(engine, file, settings, &stop))
@@ -132,7 +137,8 @@ fn run_host(engine: Engine, file: PathBuf, settings: Settings, stop: &Cancellati
     Box::leak(Box::<LocalStatus>::default()).attach_thread();
     let options = DoorOptions { topology: engine.options.topology.clone(), file, id: engine.options.id };
     let addr = options.topology.process(options.id).unwrap().http.unwrap();
-    let (gateway, runtime) = (EmbeddedGateway::new(addr), EmbeddedGateway::runtime().unwrap());
+    let gateway = EmbeddedGateway::new(addr);
+    let runtime = EmbeddedGateway::runtime().unwrap();
     let serving = gateway.clone().run(options, settings, engine.backend.clone(), gaggle_web_api::routes);
     let router = Arc::new(move |request| gateway.call(request));
     let _registration = Registration::new(addr.to_string(), runtime.handle().clone(), router);

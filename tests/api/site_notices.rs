@@ -21,7 +21,8 @@ fn types(user: &App) -> Vec<String> {
 fn staff_hear_of_reports_for_as_long_as_they_have_their_role() {
     let site = Site::start();
     let [ada, moe, ann, eve] = site.users(["ada", "moe", "ann", "eve"]);
-    let (admin, role) = (appoint(&ada), format!("/api/gaggle/admin/roles/{}", moe.id));
+    let admin = appoint(&ada);
+    let role = format!("/api/gaggle/admin/roles/{}", moe.id);
     admin.call("PUT", &role, "", &json!({"role": "moderator"}));
     let mut stream = events(&moe, &[]);
     let report =
@@ -61,7 +62,8 @@ fn staff_hear_of_an_applicant_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn fifty_sign_ups_bury_nothing() {
     let site = Site::start();
-    let ([ada, ann], operator) = (site.users(["ada", "ann"]), site.operator().await);
+    let [ada, ann] = site.users(["ada", "ann"]);
+    let operator = site.operator().await;
     appoint(&ada);
     ann.post("@ada hello");
     for number in 0..50 {
@@ -83,7 +85,8 @@ async fn fifty_sign_ups_bury_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notice_is_listed_once_and_only_for_its_addressee() {
     let site = Site::start();
-    let ([ada, ann], operator) = (site.users(["ada", "ann"]), site.operator().await);
+    let [ada, ann] = site.users(["ada", "ann"]);
+    let operator = site.operator().await;
     appoint(&ada);
     let to = Addressee::Account(operator.profile(Some("ann".into())).await.unwrap().user);
     for followers in [1, 2] {

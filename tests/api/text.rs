@@ -131,7 +131,8 @@ fn check_profile(ann: &App) {
     let me = update(
         json!({"note": "I bake with @ben, not @nobody #Bread https://example.org's", "fields_attributes": fields}),
     );
-    let (note, mention) = (text(&me["note"]), "/@ben\" class=\"u-url mention\">@<span>ben</span>");
+    let note = text(&me["note"]);
+    let mention = "/@ben\" class=\"u-url mention\">@<span>ben</span>";
     for html in [mention, "not @nobody ", "/tags/bread\"", ">https://example.org</a>"] {
         assert!(note.contains(html), "{note}");
     }

@@ -62,7 +62,8 @@ fn open(user: &App, stream: &str) -> Lines {
 
 /// Everything that a stream delivers up to and including the line with this text.
 fn read_until(lines: &mut Lines, end: &str) -> String {
-    let (mut all, deadline) = (String::new(), Instant::now() + PATIENCE);
+    let mut all = String::new();
+    let deadline = Instant::now() + PATIENCE;
     while !all.contains(end) {
         assert!(Instant::now() < deadline, "no {end:?} in {all}");
         all += &lines.next().unwrap().unwrap();
@@ -77,7 +78,8 @@ fn open_socket(user: &App, streams: &[&str]) -> Lines {
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\n\
                    sec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==";
-    let (host, token) = (&user.gateways[0], &user.token);
+    let host = &user.gateways[0];
+    let token = &user.token;
     write!(socket, "GET /api/v1/streaming?access_token={token} HTTP/1.1\r\nhost: {host}\r\n{upgrade}\r\n\r\n").unwrap();
     let mut reader = BufReader::new(socket.try_clone().unwrap());
     let head: Vec<String> = reader.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
@@ -278,7 +280,8 @@ fn check_write_only_token(user: &App, own_message: &Value, conversation: &str) {
 fn direct_messages_form_conversations() {
     with_users(["ann", "bob", "carl"], |[ann, bob, carl], anonymous| {
         let list = |user: &App, query: &str| user.get(&format!("/api/v1/conversations{query}"));
-        let (mut sent, mut received) = (open(&ann, "direct"), open(&bob, "direct"));
+        let mut sent = open(&ann, "direct");
+        let mut received = open(&bob, "direct");
         let first = post(&ann, "direct", "@bob tea?", &Value::Null);
         assert_eq!(each(&first["mentions"], "acct"), ["bob"]);
         for (lines, user, other, unread) in [(&mut sent, &ann, "bob", false), (&mut received, &bob, "ann", true)] {
@@ -288,7 +291,8 @@ fn direct_messages_form_conversations() {
             assert_eq!(each(&list(user, ""), "id"), [text(&event["id"])]);
         }
         let pair = text(&list(&bob, "")[0]["id"]);
-        let (path, read) = (format!("/api/v1/conversations/{pair}"), format!("/api/v1/conversations/{pair}/read"));
+        let path = format!("/api/v1/conversations/{pair}");
+        let read = format!("/api/v1/conversations/{pair}/read");
         for (user, status) in [(&carl, 404), (&anonymous, 401)] {
             assert_eq!([user.ask("POST", &read, "").0, user.ask("DELETE", &path, "").0], [status; 2]);
         }
@@ -306,7 +310,8 @@ fn direct_messages_form_conversations() {
         let all = list(&ann, "");
         let participants = all.as_array().unwrap().iter().map(|one| each(&one["accounts"], "acct").join(" "));
         assert_eq!(participants.collect::<Vec<_>>(), ["ann", "carl bob", "bob"]);
-        let (ids, last) = (each(&all, "id"), |at: usize| text(&all[at]["last_status"]["id"]));
+        let ids = each(&all, "id");
+        let last = |at: usize| text(&all[at]["last_status"]["id"]);
         for (query, at) in
             [(format!("max_id={}", last(0)), 1), (format!("min_id={}", last(2)), 1), ("since_id=1".into(), 0)]
         {
@@ -385,7 +390,8 @@ fn check_default_visibility(ann: &App) {
 
 fn check_permanent_ids(ann: &App, bob: &App) {
     let status = ann.post("permanent");
-    let (id, slug) = (text(&status["id"]), slug(&status));
+    let id = text(&status["id"]);
+    let slug = slug(&status);
     assert!(slug.parse::<u64>().is_err() && !text(&status["uri"]).contains("@ann"), "{status}");
     assert_eq!(status["url"], format!("http://{}/@ann/{id}", ann.gateways[0]), "clients parse the id out of it");
     assert_eq!(bob.get(&format!("/api/v1/statuses/{slug}"))["id"], id);
@@ -437,7 +443,9 @@ fn visibilities_follow_mastodons_rules() {
 
 /// What the release before private posts offered.
 fn check_released_features(ann: &App, bob: &App) {
-    let (mut public, mut home, _direct) = (open(bob, "public"), open(bob, "user"), open(bob, "direct"));
+    let mut public = open(bob, "public");
+    let mut home = open(bob, "user");
+    let _direct = open(bob, "direct");
     assert_eq!(flags(&act(bob, &format!("accounts/{}/follow", ann.id))), ["following"]);
     let saved = update(ann, &json!({"display_name": "Ann", "locked": false, "source": {"privacy": "unlisted"}}));
     assert_eq!([&saved["display_name"], &saved["source"]["privacy"]], ["Ann", "unlisted"]);
@@ -469,7 +477,8 @@ fn check_released_features(ann: &App, bob: &App) {
 async fn a_new_gateway_works_with_old_processes() {
     let cluster = Cluster::prepare(Ups::One);
     let limited = ["env", "GAGGLE_WIRE=3", binary()].map(String::from).to_vec();
-    let (old, new) = (std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]), [binary().to_owned()]);
+    let old = std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]);
+    let new = [binary().to_owned()];
     let _nodes = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"].map(|id| {
         Up::node(if id == "M1" { &new } else { &old }, &cluster.topology(), id, cluster.path(&format!("{id}.log")))
     });

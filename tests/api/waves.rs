@@ -42,8 +42,8 @@ fn wave_of(moe: &App, accounts: u32) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wave_of_messages_is_held_unread_by_staff_until_it_is_dismissed() {
     let site = Site::with(&format!("{OPEN}[moderation]\nhold_waves = true"));
-    let (moe, [ann, late, senders @ ..]) =
-        (moderator(&site).await, site.users(["ann", "late", "s1", "s2", "s3", "s4", "s5"]));
+    let moe = moderator(&site).await;
+    let [ann, late, senders @ ..] = site.users(["ann", "late", "s1", "s2", "s3", "s4", "s5"]);
     let sent = senders.each_ref().map(|sender| spam(sender, "direct"));
     assert_eq!(wave_of(&moe, 5)["text"], Value::Null);
     assert_eq!(inbox(&ann), [0, 0, 5]);
@@ -64,8 +64,8 @@ async fn a_wave_of_messages_is_held_unread_by_staff_until_it_is_dismissed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_later_sender_reopens_a_suspended_wave_and_one_undo_restores_all() {
     let site = Site::start();
-    let (moe, [ann, late, senders @ ..]) =
-        (moderator(&site).await, site.users(["ann", "late", "s1", "s2", "s3", "s4", "s5"]));
+    let moe = moderator(&site).await;
+    let [ann, late, senders @ ..] = site.users(["ann", "late", "s1", "s2", "s3", "s4", "s5"]);
     senders.iter().for_each(|sender| drop(spam(sender, "public")));
     let id = text(&wave_of(&moe, 5)["id"]);
     assert_eq!(inbox(&ann), [5, 0, 0], "nothing is held by default");
@@ -88,7 +88,8 @@ async fn a_later_sender_reopens_a_suspended_wave_and_one_undo_restores_all() {
 #[tokio::test(flavor = "multi_thread")]
 async fn staff_remove_and_restore_each_kind_of_trend() {
     let site = Site::start();
-    let (moe, [ann]) = (moderator(&site).await, site.users(["ann"]));
+    let moe = moderator(&site).await;
+    let [ann] = site.users(["ann"]);
     let [liked, _] = [&ann, &moe].map(|user| user.post("#Tea https://tea.example/"));
     act(&moe, &format!("/api/v1/statuses/{}/favourite", text(&liked["id"])));
     for kind in ["tags", "links", "statuses"] {
@@ -106,8 +107,8 @@ async fn staff_remove_and_restore_each_kind_of_trend() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sender_who_is_left_out_or_has_won_an_appeal_is_spared() {
     let site = Site::with(&format!("{OPEN}[moderation]\nhold_waves = true"));
-    let (moe, [ann, late, senders @ ..]) =
-        (moderator(&site).await, site.users(["ann", "late", "s1", "s2", "s3", "s4"]));
+    let moe = moderator(&site).await;
+    let [ann, late, senders @ ..] = site.users(["ann", "late", "s1", "s2", "s3", "s4"]);
     let mut eve = Browser::at(&site.gateway());
     eve.sign_up("eve", json!({})).ok();
     browser::post(&mut eve, json!({"status": format!("@ann {SPAM} https://eve.example/")}));

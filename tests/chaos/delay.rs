@@ -38,7 +38,8 @@ impl DelayDevice {
     /// Makes the device in the namespace of this program: it is to be moved to the switch's.
     pub(crate) async fn start(delay: Delay) -> Self {
         let stop = CancellationToken::new();
-        let ((opened, is_open), (end, ended)) = (oneshot::channel(), oneshot::channel());
+        let (opened, is_open) = oneshot::channel();
+        let (end, ended) = oneshot::channel();
         let stopped = stop.clone();
         let carry = move || {
             // Only root may; without it, delays are less exact.

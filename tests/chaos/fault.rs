@@ -249,7 +249,8 @@ impl Laboratory {
     /// Shifts a host's clock for a while. Running processes continue from the time that they have reached, so in every
     /// second pass over [`CLOCK_ERRORS`], starting with the first, the host also restarts with the wrong clock.
     async fn change_clock(&self, status: &Status, turn: usize) -> String {
-        let (host, seconds) = (HOSTS[turn % HOSTS.len()], CLOCK_ERRORS[turn % CLOCK_ERRORS.len()]);
+        let host = HOSTS[turn % HOSTS.len()];
+        let seconds = CLOCK_ERRORS[turn % CLOCK_ERRORS.len()];
         let restarts = (turn / CLOCK_ERRORS.len()).is_multiple_of(2);
         let file = self.cluster.path(&format!("clock-{host}"));
         clock::set(&file, seconds);
@@ -277,7 +278,8 @@ fn signal(pid: i32, signal: Signal) {
 fn links_to_cut(turn: usize, busy: usize) -> Vec<(usize, usize)> {
     let both = |one: usize, other: usize| [(one, other), (other, one)];
     let host = if turn % 4 == 2 { busy } else { (turn + turn / 4) % 3 };
-    let (one, other) = ((host + 1) % 3, (host + 2) % 3);
+    let one = (host + 1) % 3;
+    let other = (host + 2) % 3;
     match turn % 4 {
         0 => [both(host, one), both(host, other)].concat(),
         1 => vec![(host, one)],

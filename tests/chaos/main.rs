@@ -138,7 +138,8 @@ fn schedule(plan: Plan, arguments: &Arguments, faults: &[Fault]) -> Vec<Step> {
         Plan::One(fault) => Step { rest: REST, faults: vec![fault], turn: number },
         Plan::All => Step { rest: REST, faults: vec![faults[number % faults.len()]], turn: number / faults.len() },
         Plan::Random => {
-            let (one, other) = (faults[draw(faults.len())], faults[draw(faults.len())]);
+            let one = faults[draw(faults.len())];
+            let other = faults[draw(faults.len())];
             let rest = REST / [1, 2, 5, 10][draw(4)];
             let is_double = draw(TWO_AT_ONCE) == 0 && one.can_join(other);
             Step { rest, faults: if is_double { vec![one, other] } else { vec![one] }, turn: number }

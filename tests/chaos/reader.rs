@@ -31,7 +31,8 @@ pub(crate) struct Readers {
 
 impl Readers {
     pub(crate) fn start(cluster: &Cluster, authors: usize) -> Self {
-        let (stop, mut reading) = (CancellationToken::new(), JoinSet::new());
+        let stop = CancellationToken::new();
+        let mut reading = JoinSet::new();
         for reader in 0..READERS {
             reading.spawn(read_until(stop.clone(), cluster.options(), reader, authors));
         }
@@ -122,7 +123,8 @@ pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &
 
 /// Reads all posts of one author, page by page.
 async fn all_posts(client: &Client, author: &str) -> Vec<ShownPost> {
-    let (mut posts, mut since) = (Vec::new(), VersionVector::new());
+    let mut posts = Vec::new();
+    let mut since = VersionVector::new();
     loop {
         let page = client.timeline().of(author).limit(limits::TIMELINE_POSTS_MAX).since(since).await.unwrap();
         if page.posts.is_empty() {

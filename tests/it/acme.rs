@@ -82,8 +82,8 @@ async fn status_says_why_an_order_failed_and_users_cannot_reach_the_account() {
     let renewal = site.gaggle("A1", &["cert", "renew"]).await;
     assert!(renewal.status == Some(1) && renewal.err.contains("acme:error:connection"), "{renewal:?}");
 
-    let (operator, ann) =
-        (site.client(site.identity("A1")).await, Identity::load_or_make(&site.path("ann.key")).unwrap());
+    let operator = site.client(site.identity("A1")).await;
+    let ann = Identity::load_or_make(&site.path("ann.key")).unwrap();
     let (key, value) = records(&operator, Collection::AcmeAccount).await.unwrap().remove(0);
     let through_gateway = operator.on_behalf_of(ann.public_key());
     let direct = site.client(ann).await;
@@ -154,7 +154,8 @@ async fn the_clusters_records_are_listed_in_pages_without_deleted_ones() {
     eventually("version 5", async || set(0, empty()).await).await;
     futures_util::future::try_join_all((1..200).map(|key| set(key, empty()).into_future())).await.unwrap();
     set(7, Value::Off).await.unwrap();
-    let (mut keys, mut after) = (Vec::new(), None);
+    let mut keys = Vec::new();
+    let mut after = None;
     for is_last in [false, true] {
         let page = operator.query(Query::ClusterRecords(Collection::AcmeIssuer, after), Some).await.unwrap();
         let QueryResponse::ClusterRecords { found, next, .. } = page else { panic!("{page:?}") };
@@ -174,7 +175,8 @@ async fn removing_a_host_replaces_the_account_and_the_certificate() {
     let mut site = Site::new(&[("A1", Some(ip(1)))], &pebble.table());
     site.start(&["A1"]).await;
     let challenge = || get((ip(1), pebble.http_port()).into(), NAME, "/.well-known/acme-challenge/t").unwrap();
-    let (chain, exposed) = (served(&site, &pebble, "A1").await.chain, challenge().body);
+    let chain = served(&site, &pebble, "A1").await.chain;
+    let exposed = challenge().body;
 
     let removal = Value::Typed([&[0xa1, 0, 0x50][..], &[9; 16]].concat());
     let removal = Operation::set(Collection::HostRemoval, RecordKey::Id(UserId([9; 16])), removal);

@@ -156,7 +156,8 @@ async fn post_needle_in_hay(cluster: &Cluster) -> Status {
 /// Corrupts each "needle" in the data file of lenss3, free pages included, if `is_chosen` accepts the preceding bytes.
 fn damage_needle(cluster: &Cluster, is_chosen: impl Fn(&[u8]) -> bool) {
     let path = cluster.path("data/lenss3/store/data.mdb");
-    let (bytes, file) = (fs::read(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
+    let bytes = fs::read(&path).unwrap();
+    let file = fs::File::options().write(true).open(&path).unwrap();
     let is_place = |at: &usize| bytes[*at..].starts_with(b"needle") && is_chosen(&bytes[..*at]);
     let places: Vec<usize> = (0..bytes.len()).filter(is_place).collect();
     assert!(!places.is_empty(), "the post is not where it was");

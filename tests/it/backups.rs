@@ -46,7 +46,8 @@ async fn a_backup_made_under_load_is_restored_and_the_host_fetches_the_rest() {
     let origin = |name: &str| name.starts_with(&format!("{HOST}."));
     let former: String = made["vector"].as_object().unwrap().keys().find(|name| origin(name)).unwrap().clone();
     assert!(refused(&cluster, "file", HOST, 1).await.contains("processes of lenss3 are running"));
-    let (data, moved) = (cluster.path("data/lenss3"), cluster.path("moved"));
+    let data = cluster.path("data/lenss3");
+    let moved = cluster.path("moved");
     cluster.kill_host(HOST).await;
     cluster.wait("seen as down", |status| !status.host(HOST).up).await;
     // The killed processes may take a moment to exit.

@@ -67,7 +67,8 @@ struct Page {
 impl Page {
     /// Signs up through the API as an ordinary user, even if it is the first, and closes the welcome.
     fn register(driver: &Driver, gateway: &str, name: &'static str, password: &str) -> Self {
-        let (page, mut user) = (Self::new(driver, name), Browser::at(gateway));
+        let page = Self::new(driver, name);
+        let mut user = Browser::at(gateway);
         user.post("/signup", json!({"username": name, "password": password})).ok();
         // Only the first user is offered the admin role, so this fails for the others.
         user.send("DELETE", "/api/gaggle/admin/offer", &Value::Null);

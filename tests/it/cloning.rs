@@ -35,9 +35,11 @@ fn text(seq: u64) -> String {
 pub(crate) fn fill_donor(cluster: &Cluster, host: &str, posts: u64, version: u16) {
     fill(cluster, host, posts, text, Some(Write::RaiseVersion(version)));
     let former = Origin { host: "former".parse().unwrap(), ..origin() };
-    let (bytes, vector) = (read_chunk(&Tables::default(), &[], 1).bytes, [(former, Seq(limits::CLONE_ENTRIES_MIN))]);
+    let bytes = read_chunk(&Tables::default(), &[], 1).bytes;
+    let vector = [(former, Seq(limits::CLONE_ENTRIES_MIN))];
     let part = Part { at: Vec::new(), bytes, next: None, vector: vector.into_iter().collect() };
-    let (store, mark) = (open(cluster, host), WriterMark { process: "W0".parse().unwrap(), pid: 1, version });
+    let store = open(cluster, host);
+    let mark = WriterMark { process: "W0".parse().unwrap(), pid: 1, version };
     store.commit(store.take_epoch(&mark).unwrap().epoch, Wall(0), vec![(WriteId(1), Write::Snapshot(part))]).unwrap();
 }
 
@@ -55,7 +57,8 @@ async fn start_donors(posts: u64) -> Cluster {
 
 /// Starts the empty host, and stalls its disk at the start of a clone. Returns the donor too.
 async fn stalled_clone() -> (Cluster, SlowDisk, &'static str) {
-    let (mut cluster, disk) = (start_donors(MANY_POSTS).await, SlowDisk::build());
+    let mut cluster = start_donors(MANY_POSTS).await;
+    let disk = SlowDisk::build();
     disk.set_delay(Duration::from_millis(400));
     cluster.wrap(EMPTY, disk.wrapper());
     // A killed restore makes the host serve nobody until it is filled, as `gaggle init` does.
@@ -132,8 +135,10 @@ async fn a_clone_survives_a_killed_receiver_and_serves_without_its_donors() {
 #[ignore = "slow: fills large stores"]
 async fn a_clone_of_a_damaged_donor_is_not_installed() {
     let (cluster, disk, donor) = stalled_clone().await;
-    let (path, last) = (cluster.path(&format!("data/{donor}/store/data.mdb")), format!("post {MANY_POSTS}."));
-    let (bytes, file) = (fs::read(&path).unwrap(), fs::File::options().write(true).open(&path).unwrap());
+    let path = cluster.path(&format!("data/{donor}/store/data.mdb"));
+    let last = format!("post {MANY_POSTS}.");
+    let bytes = fs::read(&path).unwrap();
+    let file = fs::File::options().write(true).open(&path).unwrap();
     for (at, _) in (0..).zip(bytes.windows(last.len())).filter(|(_, found)| *found == last.as_bytes()) {
         file.write_all_at(b"lost", at).unwrap();
     }

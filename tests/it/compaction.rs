@@ -38,7 +38,8 @@ fn contains_secret(bytes: &[u8]) -> bool {
 
 /// The number of the stored writes of markers, likes and secrets, and whether any row has the secret.
 fn contents(store: &impl Store) -> (usize, bool) {
-    let (mut writes, mut has_secret) = (0, false);
+    let mut writes = 0;
+    let mut has_secret = false;
     let read = store.read(&mut |rows| {
         for table in Table::ALL {
             rows.ascend(table, &[], &[], &mut |key, row| {
@@ -110,7 +111,8 @@ async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_a
     HOSTS.into_iter().for_each(|host| cluster.wrap(host, clock::wrapper(&file)));
     cluster.start_again().await;
     let ann = App::register(cluster.gateways().into(), "ann");
-    let (kept, early) = (ann.post("kept"), post_secrets(&ann));
+    let kept = ann.post("kept");
+    let early = post_secrets(&ann);
     let stores = HOSTS.map(|host| store::open(&cluster, host));
     eventually("the text", async || stores.iter().all(|store| contents(store).1).then_some(()).ok_or(())).await;
     cluster.kill_host("lenss4").await;

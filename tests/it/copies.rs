@@ -36,7 +36,8 @@ async fn a_live_export_survives_failovers_and_imports_idempotently() {
     let mut command = cluster.command(&["export", "--follow"]);
     let mut export = command.kill_on_drop(true).stdout(Stdio::piped()).spawn().unwrap();
     let mut printed = BufReader::new(export.stdout.take().unwrap()).lines();
-    let (mut all, mut killed) = (String::new(), BTreeSet::new());
+    let mut all = String::new();
+    let mut killed = BTreeSet::new();
     for text in ["one", "two", "three"] {
         if text != "one" {
             cluster.gaggle(&["post", text, "--as", "ann"]).await;
@@ -99,7 +100,8 @@ pub(crate) fn mirror(cluster: &Cluster, postgres: &Postgres) -> Child {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
 async fn a_mirror_reports_an_unresponsive_database() {
-    let (cluster, silent) = (Cluster::start_small(Ups::One).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let cluster = Cluster::start_small(Ups::One).await;
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("postgres://gaggle@{}/gaggle?sslmode=disable", silent.local_addr().unwrap());
     let mut child = cluster.command(&["mirror", &address]).kill_on_drop(true).stderr(Stdio::piped()).spawn().unwrap();
     let mut printed = BufReader::new(child.stderr.take().unwrap()).lines();
@@ -112,7 +114,8 @@ async fn a_mirror_exits_on_a_permanent_error() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
-    let (cluster, database) = (Cluster::start_small(Ups::One).await, postgres.client().await);
+    let cluster = Cluster::start_small(Ups::One).await;
+    let database = postgres.client().await;
     database.batch_execute("CREATE TABLE gaggle_cursor (other text)").await.unwrap();
     let ended = cluster.gaggle(&["mirror", &postgres.address()]).await;
     database.batch_execute("DROP TABLE gaggle_cursor").await.unwrap();
@@ -141,7 +144,8 @@ async fn posts_are_mirrored_once_despite_crashes_of_mirror_database_and_primarie
         return skip("this machine has no PostgreSQL");
     };
     let cluster = Cluster::start(Ups::One).await;
-    let (ann, bob) = (User::login(&cluster, "ann").await, User::login(&cluster, "bob").await);
+    let ann = User::login(&cluster, "ann").await;
+    let bob = User::login(&cluster, "bob").await;
     bob.join("ann").await;
     let mut running = mirror(&cluster, &postgres);
     let mut expected = Vec::new();
@@ -230,7 +234,8 @@ async fn an_import_at_an_isolated_host_warns_of_too_few_copies() {
     let export = cluster.gaggle(&["export", "--via", "lenss3"]).await.out;
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
-    let (ann, bob) = (&lines(&export)[0], gaggle_base::id::PublicKey([7; 32]));
+    let ann = &lines(&export)[0];
+    let bob = gaggle_base::id::PublicKey([7; 32]);
     let mut other = ann.clone();
     other["by"] = serde_json::json!({"user": gaggle_base::id::UserId::of(&bob).to_string(), "name": "bob", "key": bob.to_string()});
     let other = other.to_string().replace("\"ann\"", "\"bob\"");
@@ -241,7 +246,8 @@ async fn an_import_at_an_isolated_host_warns_of_too_few_copies() {
 /// An import treats the different spellings of a UUID as one id, so a member can create ids that collide.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_cannot_keep_an_export_from_being_imported() {
-    let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
+    let cluster = Cluster::start_small(Ups::One).await;
+    let other = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "mal", "--json"]).await.json();
     let id = uuid::Uuid::now_v7();
     cluster.gaggle(&["post", "one", "--id", &id.to_string(), "--json"]).await.json();
@@ -262,7 +268,8 @@ async fn a_member_cannot_keep_an_export_from_being_imported() {
 /// An export can contain a name twice if two users registered it during a partition.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_import_may_repeat_a_name_but_cannot_take_an_existing_one() {
-    let (cluster, other) = (Cluster::start_small(Ups::One).await, Cluster::start_small(Ups::One).await);
+    let cluster = Cluster::start_small(Ups::One).await;
+    let other = Cluster::start_small(Ups::One).await;
     for name in ["zoe", "twin"] {
         cluster.gaggle(&["login", name, "--json"]).await.json();
     }

@@ -112,7 +112,8 @@ async fn dates_follow_the_corrected_clock_of_a_host_that_booted_ten_days_ahead()
     for id in ALL {
         let ann = at(&site, id, &ann);
         eventually("the post's new date", || is_right(&ann.get(&path(&wrong, ""))["created_at"]).then_some(()));
-        let (before, new) = (Timestamp::now().as_millisecond(), ann.post(id));
+        let before = Timestamp::now().as_millisecond();
+        let new = ann.post(id);
         assert!(is_right(&new["created_at"]) && date(&new["created_at"]).as_millisecond() >= before, "{new}");
         assert!(text(&new["id"]) > text(&last["id"]));
         last = new;
@@ -140,7 +141,8 @@ async fn dates_follow_the_corrected_clock_of_a_host_that_booted_ten_days_ahead()
 async fn an_isolated_host_waits_and_then_loses_to_a_cancellation_and_a_postponement() {
     let Some((mut site, ann)) = cluster().await else { return };
     let [cancelled, postponed, _] = ["cancelled", "postponed", "kept"].map(|words| {
-        let (picture, due) = (upload(&ann, &samples::jpeg((32, 32), 1, None)), in_seconds(1_000).to_string());
+        let picture = upload(&ann, &samples::jpeg((32, 32), 1, None));
+        let due = in_seconds(1_000).to_string();
         let stored = post(&ann, &json!({"status": words, "media_ids": [picture["id"]], "scheduled_at": due}));
         format!("{SCHEDULED}/{}", text(&stored["id"]))
     });

@@ -90,7 +90,8 @@ fn flip(site: &Site, name: &str, text: &[u8]) {
 /// The same at any host, where the bytes before the text are chosen.
 fn flip_where(site: &Site, host: &str, name: &str, text: &[u8], is_chosen: impl Fn(&[u8]) -> bool) {
     let path = site.path(&format!("data/{host}/store/{name}"));
-    let (bytes, file) = (fs::read(&path).unwrap(), File::options().write(true).open(&path).unwrap());
+    let bytes = fs::read(&path).unwrap();
+    let file = File::options().write(true).open(&path).unwrap();
     let places =
         Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(text) && is_chosen(&bytes[..*at])));
     assert!(!places.is_empty(), "{name} lacks the text");
@@ -239,7 +240,8 @@ async fn the_history_outlives_the_host_that_recorded_it() {
     .await;
     A.iter().for_each(|id| site.kill(id));
     fs::remove_dir_all(site.path("data/a")).unwrap();
-    let (mut lines, mut seen) = (BufReader::new(follow.stdout.take().unwrap()).lines(), Vec::<Value>::new());
+    let mut lines = BufReader::new(follow.stdout.take().unwrap()).lines();
+    let mut seen = Vec::<Value>::new();
     while !seen
         .iter()
         .skip_while(|event| event["kind"] != "backup")

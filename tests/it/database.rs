@@ -82,7 +82,8 @@ impl Setup {
     /// Whether `psql` connects, and `mirror`'s first line. Words that start with PG are variables, in which `_` is a space.
     async fn connect(&self, case: &str) -> (bool, String) {
         let (variables, words): (Vec<_>, Vec<_>) = case.split(' ').partition(|word| word.starts_with("PG"));
-        let (address, port) = (words.join(" "), self.port().to_string());
+        let address = words.join(" ");
+        let port = self.port().to_string();
         let [mut psql, mut mirror] =
             [self.postgres.psql(), binary().into()].map(|program| self.cluster.program(program));
         for command in [&mut psql, &mut mirror] {

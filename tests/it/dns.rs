@@ -16,7 +16,8 @@ const ADDRESSES: [Ipv4Addr; 3] =
     [Ipv4Addr::new(127, 0, 0, 1), Ipv4Addr::new(127, 0, 0, 2), Ipv4Addr::new(127, 0, 0, 3)];
 
 fn over_udp(server: SocketAddr, query: &[u8]) -> Option<Vec<u8>> {
-    let (socket, mut response) = (UdpSocket::bind("127.0.0.1:0").unwrap(), vec![0; 512]);
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let mut response = vec![0; 512];
     socket.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
     socket.send_to(query, server).unwrap();
     let length = socket.recv(&mut response).ok()?;
@@ -24,7 +25,8 @@ fn over_udp(server: SocketAddr, query: &[u8]) -> Option<Vec<u8>> {
 }
 
 fn over_tcp(server: SocketAddr, query: &[u8]) -> Option<Vec<u8>> {
-    let (mut stream, mut length) = (TcpStream::connect(server).ok()?, [0; 2]);
+    let mut stream = TcpStream::connect(server).ok()?;
+    let mut length = [0; 2];
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     stream.write_all(&[&u16::try_from(query.len()).unwrap().to_be_bytes()[..], query].concat()).ok()?;
     stream.read_exact(&mut length).ok()?;
@@ -36,7 +38,8 @@ fn over_tcp(server: SocketAddr, query: &[u8]) -> Option<Vec<u8>> {
 async fn wait_until_listed(alive: &[Ipv4Addr], port: u16) {
     let mut query = Message::query();
     query.add_query(Query::query(Name::from_ascii("social.test.").unwrap(), RecordType::A));
-    let (query, deadline) = (query.to_vec().unwrap(), Instant::now() + PATIENCE);
+    let query = query.to_vec().unwrap();
+    let deadline = Instant::now() + PATIENCE;
     let expected: BTreeSet<String> = alive.iter().map(|address| format!("7 {address}")).collect();
     for server in alive.iter().map(|address| SocketAddr::from((*address, port))) {
         for ask in [over_udp, over_tcp] {
@@ -58,7 +61,9 @@ async fn wait_until_listed(alive: &[Ipv4Addr], port: u16) {
 #[ignore = "slow: waits for timers"]
 async fn the_name_resolves_to_the_gateways_of_live_hosts() {
     let ports = Ports::reserve();
-    let (dns, http, quic) = (ports.get(1), ports.get(2), ports.get(3));
+    let dns = ports.get(1);
+    let http = ports.get(2);
+    let quic = ports.get(3);
     let mut cluster = Cluster::prepare(Ups::ForEachHost);
     let mut topology = format!("cluster = 'dns'\n[web]\nurl = 'http://social.test'\n[dns]\nport = {dns}\nttl = 7\n");
     for (host, ip) in HOSTS.into_iter().zip(ADDRESSES) {

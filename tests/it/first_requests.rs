@@ -44,7 +44,8 @@ __attribute__((constructor)) static void delay(int count, char **words) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_duties_follow_the_ranks_whichever_process_starts_first() {
-    let (late, mut cluster) = (Preload::build(LATE_START), Cluster::prepare(Ups::One));
+    let late = Preload::build(LATE_START);
+    let mut cluster = Cluster::prepare(Ups::One);
     cluster.wrap("lenss1", vec!["env".into(), format!("LD_PRELOAD={}", late.library().display())]);
     cluster.start_what_can();
     let status = cluster.wait("healthy", Status::is_healthy).await;
@@ -68,7 +69,8 @@ int bind(int socket, void *address, int length) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_supervisor_notices_that_its_cluster_is_ready() {
-    let (slow, mut site) = (Preload::build(SLOW_UP), Single::prepare());
+    let slow = Preload::build(SLOW_UP);
+    let mut site = Single::prepare();
     site.start_with(&[format!("LD_PRELOAD={}", slow.library().display())]).await;
     assert_eq!(post_poll(site.gateway(), "ann"), 200);
 }

@@ -120,7 +120,8 @@ async fn entries_lost_by_all_hosts_are_reported_once() {
     let mut cluster = Cluster::start_small(Ups::One).await;
     cluster.gaggle(&["login", "ann", "--json"]).await.json();
     cluster.stop();
-    let (data, old) = (cluster.path("data"), cluster.path("old"));
+    let data = cluster.path("data");
+    let old = cluster.path("old");
     let copied = std::process::Command::new("cp").arg("-a").args([&data, &old]).status().unwrap();
     assert!(copied.success());
     cluster.start_again().await;

@@ -45,7 +45,8 @@ post hush --visibility followers --as bob";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn timelines_threads_and_notifications_read_as_before() {
-    let (mut old, mut new) = (Single::prepare(), Single::prepare());
+    let mut old = Single::prepare();
+    let mut new = Single::prepare();
     old.start().await;
     for name in ["ann", "bob", "cat"] {
         run(&old, &format!("login {name}")).await;

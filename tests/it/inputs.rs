@@ -14,7 +14,8 @@ use gaggle_testkit::processes::single::Single;
 
 /// A text of Latin-1 characters in each encoding, with various line ends.
 fn saved_forms(text: &str) -> Vec<Vec<u8>> {
-    let (dos, mac) = (text.replace('\n', "\r\n"), text.replace('\n', "\r"));
+    let dos = text.replace('\n', "\r\n");
+    let mac = text.replace('\n', "\r");
     let marked = format!("\u{feff}{dos}");
     vec![
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),

@@ -19,7 +19,8 @@ async fn jobs_are_retried_and_taken_over_when_their_host_dies() {
     site.start(&["A1", "B1", "C1"]).await;
     // Until a host has read the key of the other's gateway, it takes that for an anonymous client.
     site.wait("A1", "health", |status| status["degraded"] == false).await;
-    let (service, gateways) = (PushService::start().await, vec![site.gateway("B1").to_string()]);
+    let service = PushService::start().await;
+    let gateways = vec![site.gateway("B1").to_string()];
     let vapid =
         |id| App::at(vec![site.gateway(id).to_string()], "").get("/api/v2/instance")["configuration"]["vapid"].take();
     wait("one key at both hosts", || vapid("B1")["public_key"] != "" && vapid("A1") == vapid("B1")).await;

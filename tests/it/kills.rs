@@ -35,7 +35,8 @@ async fn each_process_is_killed_in_turn_and_nobody_notices_more_than_a_pause() {
     let (history, _people) = load.finish(&cluster).await;
     println!("kill -9, {PEOPLE} clients, {} posts:", history.0.len());
     for (id, duties, killed, back) in windows {
-        let (pause, after) = (history.longest_pause(killed, back), back - killed);
+        let pause = history.longest_pause(killed, back);
+        let after = back - killed;
         println!("  {id:4} {duties:14} longest pause {pause:7.1?}, healthy again after {after:7.1?}");
     }
 }
@@ -61,7 +62,8 @@ async fn a_serving_primary_that_is_stopped_is_succeeded_and_commits_nothing_when
 async fn stop_serving_primary(cluster: &Cluster) -> Option<(Instant, Instant)> {
     let before = cluster.wait("healthy", |status| status.is_healthy()).await;
     let host = before.host("lenss3");
-    let (old, epoch) = (host.serving.clone().unwrap(), host.epoch);
+    let old = host.serving.clone().unwrap();
+    let epoch = host.epoch;
     let pid = before.process(&old).pid;
     let stopped = Instant::now();
     signal(pid, Signal::STOP);

@@ -68,7 +68,8 @@ impl Accounts {
         let by_ann = |id: &str| PostId { author: self.id("ann"), request: id.parse().unwrap() };
         let post = |text: &str, visibility, parent: Option<&str>| {
             let mut post = NewPost::new(text.parse().unwrap());
-            (post.visibility, post.reply_to) = (Some(visibility), parent.map(by_ann));
+            post.visibility = Some(visibility);
+            post.reply_to = parent.map(by_ann);
             Operation::Post(post)
         };
         let like = |id| Operation::set_post(Collection::Like, by_ann(id), Value::On);
@@ -111,7 +112,8 @@ impl Accounts {
         for (name, client) in self.connect(cluster).await {
             let mut posts = BTreeMap::new();
             for post in client.timeline().posts(Timeline::Readable).limit(10_000).await.unwrap().posts {
-                let (details, has_parent) = (&post.details, post.details.reply_to.is_some());
+                let details = &post.details;
+                let has_parent = post.details.reply_to.is_some();
                 let shown = (details.visibility(), details.recipient_names.clone(), details.likes, has_parent);
                 posts.insert(post.text, shown);
             }
@@ -141,7 +143,8 @@ impl Accounts {
 
 /// Checks who follows ann, and who reads which restricted posts.
 fn check_audiences(seen: &BTreeMap<&str, Seen>) {
-    let (private, direct) = (["secret for followers"], ["@ann secret reply", "secret for bob"]);
+    let private = ["secret for followers"];
+    let direct = ["@ann secret reply", "secret for bob"];
     for (name, seen) in seen {
         let (state, secrets) = match name.trim_end_matches(['1', '2']) {
             "ann" => (FollowState::None, [&direct[..], &private].concat()),
@@ -163,7 +166,8 @@ fn lines(export: &str) -> Vec<Json> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience() {
-    let (cluster, accounts) = (Cluster::start_small(Ups::One).await, Accounts::generate());
+    let cluster = Cluster::start_small(Ups::One).await;
+    let accounts = Accounts::generate();
     accounts.populate(&cluster).await;
     let export = cluster.gaggle(&["export"]).await.out;
     for line in lines(&export) {
@@ -184,7 +188,8 @@ async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: writes much data"]
 async fn audiences_survive_an_export_after_the_log_was_truncated() {
-    let (mut cluster, accounts) = (Cluster::prepare_small(Ups::One), Accounts::generate());
+    let mut cluster = Cluster::prepare_small(Ups::One);
+    let accounts = Accounts::generate();
     std::fs::write(cluster.topology(), cluster.lenss() + "\n[log]\nkept = 50\n").unwrap();
     cluster.start_again().await;
     accounts.populate(&cluster).await;
@@ -212,10 +217,12 @@ async fn a_mirror_has_no_trace_of_restricted_posts() {
     let Some(postgres) = Postgres::start().await else {
         return skip("this machine has no PostgreSQL");
     };
-    let (cluster, accounts) = (Cluster::start_small(Ups::One).await, Accounts::generate());
+    let cluster = Cluster::start_small(Ups::One).await;
+    let accounts = Accounts::generate();
     let _mirror = crate::copies::mirror(&cluster, &postgres);
     accounts.populate(&cluster).await;
-    let (database, deadline) = (postgres.client().await, Instant::now() + PATIENCE);
+    let database = postgres.client().await;
+    let deadline = Instant::now() + PATIENCE;
     while database.query_one("SELECT FROM gaggle_posts WHERE text = 'last'", &[]).await.is_err() {
         assert!(Instant::now() < deadline, "the last post is not mirrored");
         sleep(LOOK).await;

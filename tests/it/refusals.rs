@@ -17,7 +17,8 @@ use gaggle_testkit::processes::{Cluster, PATIENCE, Status, Ups, User, cli, skip}
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn draining_requires_an_operators_key() {
     let cluster = Cluster::start(Ups::One).await;
-    let (keys, kept) = (cluster.path("certs/private"), cluster.path("kept"));
+    let keys = cluster.path("certs/private");
+    let kept = cluster.path("kept");
     std::fs::rename(&keys, &kept).unwrap();
     refused(&cluster, &["drain", "W5"], 5, "identity", "private key").await;
     std::fs::create_dir(&keys).unwrap();
@@ -205,7 +206,8 @@ async fn errors_name_an_unusable_data_folder_or_key() {
     std::fs::write(&data, good).unwrap();
 
     // Another host's folder.
-    let (one, other) = (cluster.path("data/lenss3"), cluster.path("data/lenss4"));
+    let one = cluster.path("data/lenss3");
+    let other = cluster.path("data/lenss4");
     let aside = cluster.path("data/aside");
     std::fs::rename(&one, &aside).unwrap();
     std::fs::rename(&other, &one).unwrap();
@@ -230,7 +232,8 @@ async fn a_closed_pipe_loses_neither_input_nor_the_exit_status() {
     cluster.gaggle(&["post", "first", "--json"]).await.json();
     let unread = async |cluster: &Cluster, subcommand: &str, input: &str| {
         std::fs::write(cluster.path("input"), input).unwrap();
-        let (input, (_, closed)) = (std::fs::File::open(cluster.path("input")).unwrap(), std::io::pipe().unwrap());
+        let input = std::fs::File::open(cluster.path("input")).unwrap();
+        let (_, closed) = std::io::pipe().unwrap();
         cluster.command(&[subcommand]).stdin(input).stdout(closed).status().await.unwrap().code()
     };
     assert_eq!(unread(&cluster, "chat", &"more\n".repeat(300)).await, Some(0));

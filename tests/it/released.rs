@@ -325,7 +325,8 @@ async fn check_pictures(cluster: &Cluster) {
         let app = App::at(vec![gateway], "");
         let ann = app.get("/api/v1/accounts/lookup?acct=ann");
         let post = &app.get(&format!("/api/v1/accounts/{}/statuses?only_media=true", text(&ann["id"])))[0];
-        let (picture, emoji) = (&post["media_attachments"][0], &post["emojis"][0]);
+        let picture = &post["media_attachments"][0];
+        let emoji = &post["emojis"][0];
         assert_eq!((&picture["description"], &emoji["shortcode"]), (&json!("a night"), &json!("goose")));
         for (url, width) in [(&picture["url"], 6), (&ann["avatar"], 4), (&emoji["url"], 2)] {
             assert_eq!(image::load_from_memory(&download(url)).unwrap().width(), width, "{url}");

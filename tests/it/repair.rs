@@ -57,7 +57,8 @@ async fn wait_for_event(cluster: &Cluster, text: &str) {
 #[ignore = "slow: a long series of faults"]
 async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_the_backup() {
     let mut cluster = Cluster::start(Ups::ForEachHost).await;
-    let (data, image) = (cluster.path(&format!("data/{HOST}")), cluster.path("yesterday"));
+    let data = cluster.path(&format!("data/{HOST}"));
+    let image = cluster.path("yesterday");
     let ann = User::login_at(&cluster, "ann", HOST).await;
     cluster.wait_converged(&post(&ann, &["regretted", "kept"]).await).await;
     let regretted = ann.newest_of("ann", 2).await[0].post_id();
@@ -108,7 +109,8 @@ async fn replicas_that_have_diverged_converge_and_keep_both_branches() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: waits for timers"]
 async fn a_second_machine_with_the_keys_of_a_host_is_named_as_a_clone_and_hands_over_its_writes() {
-    let (mut cluster, ports) = (Cluster::prepare(Ups::ForEachHost), Ports::reserve());
+    let mut cluster = Cluster::prepare(Ups::ForEachHost);
+    let ports = Ports::reserve();
     // As after a copy with the memory, the clone has reused one sequence number, and gone beyond the original.
     let own = Origin::new(HOST.parse().unwrap(), 2, 0);
     let texts = |all: &'static [&str]| move |seq| all[usize::try_from(seq).unwrap() - 1].to_owned();

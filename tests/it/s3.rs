@@ -19,7 +19,8 @@ fn the_mock_accepts_amazons_example_and_nothing_that_differs() {
             .header("x-amz-date", "20130524T000000Z")
             .header("x-amz-content-sha256", "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
             .header(unsigned, "value");
-        let (head, now) = (request.body(()).unwrap().into_parts().0, format!("2013-05-24T{time}Z").parse().unwrap());
+        let head = request.body(()).unwrap().into_parts().0;
+        let now = format!("2013-05-24T{time}Z").parse().unwrap();
         s3::verify(&head, body.as_bytes(), "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", now)
     };
     assert_eq!(verify("J", "accept", "", "00:15"), Ok(()));
@@ -32,7 +33,8 @@ fn the_mock_accepts_amazons_example_and_nothing_that_differs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_signs_every_header_that_amazon_demands() {
-    let (listener, mut server) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), JoinSet::new());
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut server = JoinSet::new();
     let backup = format!("[backup]\nto = 'http://{}/bucket'\ns3_credentials = 'key'", listener.local_addr().unwrap());
     server.spawn(axum::serve(listener, s3::bucket(1)).into_future());
     let mut site = Single::prepare();

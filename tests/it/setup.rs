@@ -55,7 +55,9 @@ impl Machine {
 
     /// Creates a cluster whose gateways use the port 8 of the block.
     async fn found(&self, ports: &Ports) -> Value {
-        let (address, port, http) = (&self.address, ports.get(1), ports.get(8));
+        let address = &self.address;
+        let port = ports.get(1);
+        let http = ports.get(8);
         self.gaggle(&format!("init club --url http://localhost:{http} --address {address} --port {port}")).await.json()
     }
 
@@ -140,7 +142,8 @@ impl Drop for Stop {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: a long series of faults"]
 async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
-    let (ports, [a, b, c, new_b]) = (Ports::reserve(), [1, 2, 3, 2].map(Machine::new));
+    let ports = Ports::reserve();
+    let [a, b, c, new_b] = [1, 2, 3, 2].map(Machine::new);
     let invite = text(&a.found(&ports).await["invite"]);
     let _up_a = a.up();
     let added = a.gaggle("host add --count 2").await;
@@ -151,7 +154,8 @@ async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
     ann.write(Operation::register_with("ann".parse().unwrap(), Some(invite.parse().unwrap()))).await.unwrap();
 
     let stop = Arc::new(AtomicBool::new(false));
-    let (gateway, stopped) = (format!("127.0.0.1:{}", ports.get(8)), Arc::clone(&stop));
+    let gateway = format!("127.0.0.1:{}", ports.get(8));
+    let stopped = Arc::clone(&stop);
     let requests = tokio::task::spawn_blocking(move || keep_requesting(&gateway, &stopped));
     let grow = async {
         let _stop = Stop(Arc::clone(&stop));
@@ -189,10 +193,13 @@ async fn one_machine_grows_to_three_under_load_then_loses_and_replaces_hosts() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
-    let (ports, [a, b, c, other]) = (Ports::reserve(), [1, 2, 3, 1].map(Machine::new));
+    let ports = Ports::reserve();
+    let [a, b, c, other] = [1, 2, 3, 1].map(Machine::new);
     a.found(&ports).await;
     let up = a.up();
-    let (short, revoked, token) = (a.token("x --expires 1s").await, a.token("y").await, a.token("").await);
+    let short = a.token("x --expires 1s").await;
+    let revoked = a.token("y").await;
+    let token = a.token("").await;
     a.gaggle("host remove y").await.json();
     assert_fails(&c.join(&revoked).await, 5, "was revoked");
     assert_fails(&c.join(&token[..token.len() - 8]).await, 2, "incomplete");
@@ -211,7 +218,8 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
     assert_eq!((list.lines().count(), list.matches(r#""state":"member""#).count()), (2, 2), "{list}");
 
     // Another cluster now answers at the same address.
-    let (token, other) = (a.token("").await, Machine::new(1));
+    let token = a.token("").await;
+    let other = Machine::new(1);
     drop(up);
     ports.wait_until_free();
     other.found(&ports).await;
@@ -223,7 +231,8 @@ async fn a_token_enrols_one_machine_at_its_own_cluster_until_it_expires() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn a_token_that_was_used_on_both_sides_raises_an_alarm_until_the_host_is_replaced() {
-    let (ports, [a, other_side, left, right]) = (Ports::reserve(), [1, 1, 2, 3].map(Machine::new));
+    let ports = Ports::reserve();
+    let [a, other_side, left, right] = [1, 1, 2, 3].map(Machine::new);
     a.found(&ports).await;
     let token = {
         let _up = a.up();
@@ -271,8 +280,10 @@ async fn init_rejects_settings_that_cannot_work_and_writes_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_host_may_have_a_dns_name_and_listen_elsewhere() {
-    let (ports, machine) = (Ports::reserve(), Machine::new(1));
-    let (port, http) = (ports.get(1), ports.get(8));
+    let ports = Ports::reserve();
+    let machine = Machine::new(1);
+    let port = ports.get(1);
+    let http = ports.get(8);
     let init = format!("init club --url http://localhost:{http} --address localhost --listen 127.0.0.1 --port {port}");
     let mut command = Command::new(binary());
     let path = machine.path("topology.toml");

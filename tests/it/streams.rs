@@ -32,7 +32,8 @@ async fn streams_that_share_a_gateway_get_each_of_their_own_events_once() {
         for texts in burst.chunks(10) {
             scope.spawn(|| {
                 for words in texts.iter() {
-                    let (post, home) = (ann.post(words), bob.get("/api/v1/timelines/home?limit=40"));
+                    let post = ann.post(words);
+                    let home = bob.get("/api/v1/timelines/home?limit=40");
                     assert!(home.as_array().unwrap().iter().any(|one| one["id"] == post["id"]), "a cache is stale");
                 }
             });

@@ -30,7 +30,8 @@ async fn without_a_terminal_up_prints_its_url_before_the_routine_log() {
     let site = Single::prepare();
     let mut command = site.program("sh");
     let mut up = command.args(["-c", "exec \"$0\" up 2>&1", cli::binary()]).stdout(Stdio::piped()).spawn().unwrap();
-    let (mut lines, mut has_url) = (BufReader::new(up.stdout.take().unwrap()).lines(), false);
+    let mut lines = BufReader::new(up.stdout.take().unwrap()).lines();
+    let mut has_url = false;
     loop {
         let line = timeout(PATIENCE, lines.next_line()).await.unwrap().unwrap().unwrap();
         has_url |= line.starts_with("open http://");
@@ -47,7 +48,8 @@ async fn chat_says_when_a_post_has_one_copy() {
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.kill_host("lenss1").await;
     cluster.kill_host("lenss4").await;
-    let (chat, warning) = (["chat", "--via", "lenss3"], "only 1 of 2 copies");
+    let chat = ["chat", "--via", "lenss3"];
+    let warning = "only 1 of 2 copies";
     let piped = cli::run(&mut cluster.command(&chat), "from a script\n").await;
     assert!(piped.err.contains(warning) && piped.err.contains("every line is posted"), "{piped:?}");
 

@@ -31,7 +31,8 @@ impl Shell {
     async fn run(&mut self, command: &str) -> Result<Vec<String>, Vec<String>> {
         let script = format!("{{ {command}\n}} </dev/null; echo \"exit status $?\"\n");
         self.0.stdin.as_mut().unwrap().write_all(script.as_bytes()).await.unwrap();
-        let (mut lines, mut output) = (BufReader::new(self.0.stdout.as_mut().unwrap()).lines(), Vec::new());
+        let mut lines = BufReader::new(self.0.stdout.as_mut().unwrap()).lines();
+        let mut output = Vec::new();
         loop {
             let line = timeout(PATIENCE, lines.next_line()).await.expect(command).unwrap().unwrap();
             match line.strip_prefix("exit status ") {
@@ -59,7 +60,8 @@ async fn the_mesh_tutorial_prints_what_it_shows() {
     let cluster = Cluster::prepare(Ups::One);
     let mut shell = Shell::start(&cluster).await;
     for step in steps {
-        let ((command, shown), deadline) = (step.split_once('\n').unwrap_or((step, "")), Instant::now() + PATIENCE);
+        let (command, shown) = step.split_once('\n').unwrap_or((step, ""));
+        let deadline = Instant::now() + PATIENCE;
         let has_all = |real: &Vec<String>| shown.lines().all(|line| real.iter().any(|real| is_alike(line, real)));
         // The test types faster than a reader, so it repeats a command until the cluster has caught up.
         loop {

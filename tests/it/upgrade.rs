@@ -66,8 +66,11 @@ impl AppLoad {
         let mut gateways = cluster.gateways().to_vec();
         gateways.rotate_left(gateway);
         let app = block_in_place(|| App::register(gateways, &format!("app-{gateway}")));
-        let (posted, stop) = (Arc::new(AtomicUsize::new(0)), CancellationToken::new());
-        let (poster, count, stopped) = (app.clone(), Arc::clone(&posted), stop.clone());
+        let posted = Arc::new(AtomicUsize::new(0));
+        let stop = CancellationToken::new();
+        let poster = app.clone();
+        let count = Arc::clone(&posted);
+        let stopped = stop.clone();
         let task = spawn_blocking(move || {
             while !stopped.is_cancelled() {
                 let status = poster.post(&format!("number {}", count.load(Ordering::Relaxed)));
@@ -91,7 +94,8 @@ impl AppLoad {
     async fn finish(self) {
         drop(self.stop);
         self.task.await.unwrap();
-        let (mut found, mut before) = (Vec::new(), String::new());
+        let mut found = Vec::new();
+        let mut before = String::new();
         loop {
             let page =
                 block_in_place(|| self.app.get(&format!("/api/v1/accounts/{}/statuses?limit=40{before}", self.app.id)));

@@ -28,7 +28,8 @@ impl Delivered {
     /// Reads a user's stream forever. When it closes, resumes it at the next gateway.
     fn start(app: App) -> Self {
         let delivered = Self::default();
-        let (texts, mut last) = (delivered.clone(), String::new());
+        let texts = delivered.clone();
+        let mut last = String::new();
         // The thread ends with the test's process.
         start(move || {
             for gateway in app.gateways.iter().cycle() {
@@ -41,7 +42,8 @@ impl Delivered {
 
     fn read(&self, app: &App, gateway: &str, last: &mut String) {
         let Ok(lines) = app.stream(gateway, "user", &[("last-event-id", last)]) else { return };
-        let (mut kind, mut data) = (String::new(), String::new());
+        let mut kind = String::new();
+        let mut data = String::new();
         for line in lines {
             let Ok(line) = line else { return };
             match line.split_once(':') {
@@ -98,9 +100,11 @@ struct Crowd {
 
 impl Crowd {
     fn start(apps: &[App]) -> Self {
-        let (stop, posted) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+        let stop = Arc::new(AtomicBool::new(false));
+        let posted = Arc::new(AtomicUsize::new(0));
         let authors = apps.iter().cloned().map(|app| {
-            let (stop, posted) = (Arc::clone(&stop), Arc::clone(&posted));
+            let stop = Arc::clone(&stop);
+            let posted = Arc::clone(&posted);
             start(move || {
                 let mut texts = BTreeSet::new();
                 while !stop.load(Ordering::Relaxed) {
@@ -162,7 +166,8 @@ async fn apps_post_through_two_gateways_while_processes_are_killed_in_turn() {
     let posted = tokio::task::block_in_place(|| crowd.stop());
     let delivered = delivered.wait_for(&posted).await;
     assert_eq!(delivered.iter().collect::<BTreeSet<_>>().len(), delivered.len(), "a post was delivered twice");
-    let (mut shown, mut before) = (Vec::new(), String::new());
+    let mut shown = Vec::new();
+    let mut before = String::new();
     loop {
         let page = format!("/api/v1/timelines/home?limit=40{before}");
         let page = tokio::task::block_in_place(|| reader.get(&page));

@@ -44,7 +44,8 @@ pub struct Engine {
 impl Engine {
     /// Creates its keys.
     pub fn new(file: &Path, id: ProcessId, clock: Clock) -> Self {
-        let ((topology, settings), base) = (topology::load(file).unwrap(), file.parent().unwrap().to_owned());
+        let (topology, settings) = topology::load(file).unwrap();
+        let base = file.parent().unwrap().to_owned();
         let keys = base.join(&topology.certs);
         let identity = Identity::load_or_make(&Keyring::private_key(&keys, id)).unwrap();
         certs::publish(&keys, id, &identity.public_key()).unwrap();

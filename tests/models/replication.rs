@@ -469,7 +469,8 @@ impl Cluster {
     }
 
     fn pair_actions(&self, state: &State, from: HostNo, to: HostNo, actions: &mut Vec<Action>) {
-        let (sender, receiver) = (&state.hosts[usize::from(from)], &state.hosts[usize::from(to)]);
+        let sender = &state.hosts[usize::from(from)];
+        let receiver = &state.hosts[usize::from(to)];
         let (Some(_), Some(leadership)) = (&sender.leadership, &receiver.leadership) else { return };
         let vector = self.reported(sender);
         if leadership.answers.as_ref().is_some_and(|answers| answers.get(&from) != Some(&vector)) {

@@ -19,7 +19,9 @@ fn replay(seed: u64) -> String {
 /// Runs the seeds, and panics with the trace of the first that fails. Together, the seeds must exercise every kind of
 /// case that the checkers for P11 and P12 count, or passing would prove little.
 fn assert_guarantees_hold(seeds: std::ops::Range<u64>) {
-    let (mut tally, mut apps, mut repaired) = (Tally::default(), AppTally::default(), 0);
+    let mut tally = Tally::default();
+    let mut apps = AppTally::default();
+    let mut repaired = 0;
     for seed in seeds {
         let _guard = PrintSeedOnPanic(seed);
         let outcome = run(options(seed));
@@ -80,7 +82,8 @@ fn rollback_while_peers_are_down_keeps_guarantees_without_repair() {
 
 #[test]
 fn compaction_changes_no_result_and_survives_an_old_backup() {
-    let (mut cutoffs, mut partial) = (0, 0);
+    let mut cutoffs = 0;
+    let mut partial = 0;
     for seed in 0..24 {
         let outcome = run(Options { scenario: Scenario::Compaction, ..Options::new(seed) });
         assert_eq!(outcome.failure, None, "seed {seed}");

@@ -110,7 +110,8 @@ async fn run(length: Duration, seed: u64) {
 /// Kills two processes, then all of a host, and so on. Counts both.
 async fn kill_until(cluster: &Cluster, start: Instant, length: Duration, mut draw: Draw) -> [usize; 2] {
     let every = KILL_EVERY.min(length / (KILLS_MIN + 1));
-    let (mut processes, mut hosts) = (0, 0);
+    let mut processes = 0;
+    let mut hosts = 0;
     for number in 1.. {
         let at = start + every * number;
         if at >= start + length {

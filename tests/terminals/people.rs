@@ -104,7 +104,8 @@ impl<'a> People<'a> {
 
     /// Makes a user like, delete, reply or post, and returns the lines that must appear.
     async fn act(&mut self, me: usize, subject: Option<&Post>) -> Vec<Awaited> {
-        let (name, choice) = (PEOPLE[me].0, self.draw.below(10));
+        let name = PEOPLE[me].0;
+        let choice = self.draw.below(10);
         let line = |viewer, end| Awaited { viewer, end, post: None };
         if let (0, Some(Post { author, id, text })) = (choice, subject.filter(|post| post.author != me)) {
             self.tmux.say(name, &format!("/like {id}")).await;

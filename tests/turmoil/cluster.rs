@@ -56,8 +56,10 @@ impl Cluster {
             // What is committed survives a crash, as on a disk.
             let store: Arc<dyn Store> = Arc::new(MemoryStore::new());
             sim.host(process.host.to_string(), move || {
-                let (options, identity, book, store) =
-                    (options.clone(), identity.clone(), book.clone(), Arc::clone(&store));
+                let options = options.clone();
+                let identity = identity.clone();
+                let book = book.clone();
+                let store = Arc::clone(&store);
                 async move {
                     let endpoint: NodeEndpoint = node(identity).await;
                     run_embedded(&options, Resources { endpoint, store, keyring: book }).await?;

@@ -94,13 +94,15 @@ fn a_slow_reader_of_a_feed_stalls_only_that_feed() {
     let mut sim = world(20);
     let identity = Identity::generate().unwrap();
     let pinned = identity.public_key();
-    let (slow, quick) = (Progress::default(), Progress::default());
+    let slow = Progress::default();
+    let quick = Progress::default();
     let people = [("slow", ASLEEP, slow.clone()), ("quick", Duration::ZERO, quick.clone())]
         .map(|(name, asleep, progress)| (name, asleep, progress, Identity::generate().unwrap()));
     let written: Vec<_> =
         people.iter().map(|(.., progress, person)| (person.public_key(), Rc::clone(&progress.written))).collect();
     sim.host("server", move || {
-        let (identity, written) = (identity.clone(), written.clone());
+        let identity = identity.clone();
+        let written = written.clone();
         async move {
             let node = node(identity).await;
             while let Some(link) = node.accept().await {
@@ -115,7 +117,8 @@ fn a_slow_reader_of_a_feed_stalls_only_that_feed() {
     }
     let seen = quick.clone();
     pass_until(&mut sim, ASLEEP - Duration::from_secs(2), "the quick reader has all", || seen.read.get() == FRAMES);
-    let (stalled, calls) = (slow.written.get(), slow.calls.get());
+    let stalled = slow.written.get();
+    let calls = slow.calls.get();
     assert!(stalled < FRAMES, "the slow reader's feed waits");
     pass(&mut sim, Duration::from_secs(1));
     assert_eq!((slow.written.get(), slow.read.get()), (stalled, 0), "and waits");

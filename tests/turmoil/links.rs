@@ -20,9 +20,11 @@ struct Two<'a> {
 
 impl Two<'_> {
     fn start(mut sim: Sim<'_>) -> Two<'_> {
-        let (dials, listens) = (Identity::generate().unwrap(), Identity::generate().unwrap());
+        let dials = Identity::generate().unwrap();
+        let listens = Identity::generate().unwrap();
         let pinned = listens.public_key();
-        let (dialer, listener) = (Diary::default(), Diary::default());
+        let dialer = Diary::default();
+        let listener = Diary::default();
         let diary = listener.clone();
         sim.host("listener", move || listen(listens.clone(), diary.clone()));
         let diary = dialer.clone();
@@ -41,7 +43,9 @@ impl Two<'_> {
 
     /// The wait until beats and frames come again, once more than `links` links have stood.
     fn heard_again(&mut self, links: usize, limit: Duration) -> Duration {
-        let (dialer, listener, since) = (self.dialer.clone(), self.listener.clone(), self.sim.elapsed());
+        let dialer = self.dialer.clone();
+        let listener = self.listener.clone();
+        let since = self.sim.elapsed();
         pass_until(&mut self.sim, limit, "a new link carries beats and frames", || {
             dialer.ups() > links && listener.heard_since(since)
         })
@@ -61,7 +65,8 @@ fn a_cut_is_noticed_in_the_idle_time_and_healed_by_a_new_link() {
     two.warm_up();
     let cut = two.sim.elapsed();
     two.sim.partition("dialer", "listener");
-    let (dialer, listener) = (two.dialer.clone(), two.listener.clone());
+    let dialer = two.dialer.clone();
+    let listener = two.listener.clone();
     // The sender's idle time begins with the first beat that is not answered.
     pass_until(&mut two.sim, limits::PEER_IDLE_TIMEOUT + 4 * BEAT, "both notice the cut", || {
         dialer.ends().len() == 1 && listener.ends().len() == 1
@@ -87,7 +92,8 @@ fn a_one_way_cut_ends_the_link_at_both_ends() {
     let mut two = Two::start(world(3));
     two.warm_up();
     two.sim.partition_oneway("listener", "dialer");
-    let (dialer, listener) = (two.dialer.clone(), two.listener.clone());
+    let dialer = two.dialer.clone();
+    let listener = two.listener.clone();
     pass_until(&mut two.sim, limits::PEER_IDLE_TIMEOUT + 4 * BEAT, "the dialer hears nothing", || {
         !dialer.ends().is_empty()
     });
@@ -137,7 +143,8 @@ fn frames_come_once_and_in_order_through_loss() {
         pass(&mut two.sim, 10 * SECOND);
         two.sim.set_link_fail_rate("dialer", "listener", 0.0);
         // What was lost last is sent again, if need be on a new link.
-        let (listener, since) = (two.listener.clone(), two.sim.elapsed());
+        let listener = two.listener.clone();
+        let since = two.sim.elapsed();
         pass_until(&mut two.sim, 15 * SECOND, "all flows", || {
             listener.heard_since(since) && listener.frames().len() >= 200
         });

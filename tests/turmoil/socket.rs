@@ -61,7 +61,9 @@ impl AsyncUdpSocket for SimSocket {
             }
             match self.socket.try_recv_from(&mut bufs[0]) {
                 Ok((len, addr)) => {
-                    (meta[0].addr, meta[0].len, meta[0].stride) = (addr, len, len);
+                    meta[0].addr = addr;
+                    meta[0].len = len;
+                    meta[0].stride = len;
                     return Poll::Ready(Ok(1));
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {

@@ -18,13 +18,17 @@ static POSTS: AtomicU64 = AtomicU64::new(0);
 /// Starts three members, and spreads the clients over them.
 pub async fn start(folder: &Path, clients: usize) -> Result<(Vec<Server>, Vec<Etcd>)> {
     let url = |port: u16| format!("http://127.0.0.1:{port}");
-    let (ports, peers): ([u16; 3], [u16; 3]) = (free_ports()?, free_ports()?);
+    let ports: [u16; 3] = free_ports()?;
+    let peers: [u16; 3] = free_ports()?;
     let cluster: Vec<String> =
         peers.iter().enumerate().map(|(number, port)| format!("e{number}={}", url(*port))).collect();
     let mut servers = Vec::new();
     for (number, (port, peer)) in ports.iter().zip(peers).enumerate() {
-        let (name, data) = (format!("e{number}"), folder.join(format!("etcd-{number}")));
-        let (own, peer, cluster) = (url(*port), url(peer), cluster.join(","));
+        let name = format!("e{number}");
+        let data = folder.join(format!("etcd-{number}"));
+        let own = url(*port);
+        let peer = url(peer);
+        let cluster = cluster.join(",");
         servers.push(Server::start(
             "etcd",
             [

@@ -108,7 +108,8 @@ impl<C: Connection> Client<C> {
     }
 
     async fn join_or_leave(&mut self, place: usize) -> Result<()> {
-        let (person, joined) = (self.people[place].0, self.people[place].1.len());
+        let person = self.people[place].0;
+        let joined = self.people[place].1.len();
         if joined == 0 || self.random.random() {
             let other = self.not_followed(place);
             self.people[place].1.push(other);
@@ -165,7 +166,8 @@ pub async fn measure<C: Connection>(
     people: usize,
     time: Duration,
 ) -> Result<Figures> {
-    let (count, people) = (connections.len(), if workload == Workload::Post { connections.len() } else { people });
+    let count = connections.len();
+    let people = if workload == Workload::Post { connections.len() } else { people };
     let weights = Arc::new(WeightedIndex::new((1..=people).map(|rank| (rank as f64).powf(-ZIPF_EXPONENT)))?);
     let everybody = Arc::new(AtomicUsize::new(people));
     let client = |(number, connection)| Client {

@@ -101,7 +101,8 @@ async fn until_interrupted(arguments: Arguments) -> Result<()> {
 
 async fn compare(arguments: &Arguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    let (sync, (round_trip, cpu)) = (limits::sync(folder.path())?.as_micros(), limits::echo().await?);
+    let sync = limits::sync(folder.path())?.as_micros();
+    let (round_trip, cpu) = limits::echo().await?;
     println!("a sync takes {sync} us, a QUIC round trip {round_trip} us, with {cpu:.0} us of processor time");
     for workload in &arguments.workloads {
         let mut systems = vec![System::Gaggle];
@@ -123,8 +124,10 @@ async fn compare(arguments: &Arguments) -> Result<()> {
 /// Starts the system with empty disks, prepares it, measures, and ends it.
 async fn measure(arguments: &Arguments, workload: Workload, system: System) -> Result<Figures> {
     let folder = tempfile::tempdir()?;
-    let (path, clients) = (folder.path(), arguments.clients);
-    let (people, time) = (arguments.people, Duration::from_secs(arguments.seconds));
+    let path = folder.path();
+    let clients = arguments.clients;
+    let people = arguments.people;
+    let time = Duration::from_secs(arguments.seconds);
     let (servers, figures): (Vec<Server>, _) = match system {
         System::Gaggle => return gaggle(arguments, workload, path).await,
         System::Redis | System::Redis2 => {
@@ -188,7 +191,9 @@ fn report(workload: Workload, figures: &BTreeMap<System, Vec<Figures>>) {
         let pairs = figures[&System::Gaggle].iter().zip(of_system);
         let ratios = sorted(pairs.map(|(gaggle, other)| gaggle.ops_per_s / other.ops_per_s));
         let [least, median, most] = [0, ratios.len() / 2, ratios.len() - 1].map(|place| ratios[place]);
-        let (name, p50, p99) = (name(*system), p50 / 1000.0, p99 / 1000.0);
+        let name = name(*system);
+        let p50 = p50 / 1000.0;
+        let p99 = p99 / 1000.0;
         println!("{:<8} {name:<11} {ops:>9.0} {p50:>9.3} {p99:>9.2}   {median:.2} ({least:.2} to {most:.2})", "");
     }
 }

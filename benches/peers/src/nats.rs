@@ -22,7 +22,8 @@ pub enum Sync {
 
 /// Starts three servers, and spreads the clients over them.
 pub async fn start(folder: &Path, clients: usize, sync: Sync) -> Result<(Vec<Server>, Vec<Nats>)> {
-    let (ports, routes): ([u16; 3], [u16; 3]) = (free_ports()?, free_ports()?);
+    let ports: [u16; 3] = free_ports()?;
+    let routes: [u16; 3] = free_ports()?;
     let urls = routes.map(|port| format!("nats://127.0.0.1:{port}")).join(", ");
     let sync = match sync {
         Sync::EveryTwoMinutes => "2m",
@@ -30,7 +31,8 @@ pub async fn start(folder: &Path, clients: usize, sync: Sync) -> Result<(Vec<Ser
     };
     let mut servers = Vec::new();
     for (number, (port, route)) in ports.iter().zip(routes).enumerate() {
-        let (file, data) = (folder.join(format!("{number}.conf")), folder.join(format!("nats-{number}")));
+        let file = folder.join(format!("{number}.conf"));
+        let data = folder.join(format!("nats-{number}"));
         let settings = format!(
             "server_name: n{number}\nhost: 127.0.0.1\nport: {port}\njetstream {{ store_dir: {data:?}, sync_interval: {sync} }}\n\
              cluster {{ name: peers, host: 127.0.0.1, port: {route}, routes: [{urls}] }}\n"

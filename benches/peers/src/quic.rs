@@ -34,7 +34,8 @@ pub async fn start(clients: usize) -> Result<(Server, Vec<Quic>)> {
         let _within = runtime.enter();
         Endpoint::server(config, "127.0.0.1:0".parse()?)?
     };
-    let (address, (running, ended)) = (server.local_addr()?, oneshot::channel());
+    let address = server.local_addr()?;
+    let (running, ended) = oneshot::channel();
     runtime.spawn(async move {
         while let Some(incoming) = server.accept().await {
             tokio::spawn(answer(incoming));

@@ -46,7 +46,8 @@ pub async fn start(folder: &Path, clients: usize, replicas: usize) -> Result<(Ve
 }
 
 fn server(folder: &Path, port: u16, more: &[&str]) -> Result<Server> {
-    let (port, folder) = (port.to_string(), folder.join(format!("redis-{port}")));
+    let folder = folder.join(format!("redis-{port}"));
+    let port = port.to_string();
     std::fs::create_dir(&folder)?;
     let settings = ["--bind", "127.0.0.1", "--port", &port, "--dir", &folder.to_string_lossy()].map(str::to_owned);
     let durable = ["--appendonly", "yes", "--appendfsync", "always", "--save", "", "--repl-diskless-sync-delay", "0"];

@@ -17,7 +17,8 @@ const PENDING: &str = "/api/v2/admin/accounts?status=pending";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_invite_admits_as_many_users_as_it_says_until_it_is_revoked() {
     let site = Site::with("[people]\nregistration = \"invite\"\n");
-    let (mut ann, new) = (admin(&site).await, || Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let new = || Browser::at(&site.gateway());
     for form in [
         json!({"days": 0}),
         json!({"days": "soon"}),
@@ -53,7 +54,8 @@ async fn an_invite_admits_as_many_users_as_it_says_until_it_is_revoked() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
     let site = Site::with("");
-    let (mut ann, new) = (admin(&site).await, || Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let new = || Browser::at(&site.gateway());
     ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();
     assert_eq!(new().get("/api/v2/instance").ok()["registrations"]["approval_required"], true);
     let ended = site.gaggle(&["login", "dan"]).await;
@@ -78,7 +80,8 @@ async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
 
     let pending = ann.get(PENDING).ok();
     let find = |name| pending.as_array().unwrap().iter().find(|one| one["username"] == name).unwrap();
-    let (first, second) = (find("bob"), find("cat"));
+    let first = find("bob");
+    let second = find("cat");
     assert_eq!(
         json!([first["invite_request"], first["email"], first["approved"]]),
         json!(["tea", "b@example.org", false])
@@ -105,10 +108,13 @@ async fn a_sign_up_becomes_an_account_only_when_it_is_approved() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invites_and_reset_links_end_with_the_role_of_their_creator() {
     let site = Site::with("[people]\nregistration = \"invite\"\n");
-    let (mut ann, new) = (admin(&site).await, || Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let new = || Browser::at(&site.gateway());
     let run = async |line: &str| site.gaggle(&Vec::from_iter(line.split(' ').chain(["--json"]))).await.json();
     let invite = |staff: &mut Browser| json!({"invite_code": staff.post(INVITES, json!({"max_uses": 9})).ok()["code"]});
-    let (anns, mut bob, mut cat) = (invite(&mut ann), new(), new());
+    let anns = invite(&mut ann);
+    let mut bob = new();
+    let mut cat = new();
     bob.sign_up("bob", anns.clone()).ok();
     run("admin grant bob --moderator").await;
     let bobs = invite(&mut bob);
@@ -133,7 +139,8 @@ async fn invites_and_reset_links_end_with_the_role_of_their_creator() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_credentials_login_and_sign_up_reveal_neither_names_nor_suspensions() {
     let site = Site::with("[people]\nregistration = \"invite\"\n");
-    let (_ann, new) = (admin(&site).await, || Browser::at(&site.gateway()));
+    let _ann = admin(&site).await;
+    let new = || Browser::at(&site.gateway());
     site.gaggle(&["suspend", "ann", "--json"]).await.json();
     let [known, unknown] = ["ann", "zoe"].map(|name| {
         let by_code = new().post("/login", json!({"username": name, "code": "abcd-efgh-ijkl-mnop"}));
@@ -146,7 +153,8 @@ async fn without_credentials_login_and_sign_up_reveal_neither_names_nor_suspensi
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rejected_sign_up_leaves_no_password() {
     let site = Site::with("[people]\nregistration = \"invite\"\n");
-    let (mut ann, new) = (admin(&site).await, || Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let new = || Browser::at(&site.gateway());
     let password_writes = || {
         let mut count = 0;
         let mut visit = |key: &[u8], _: &[u8]| {

@@ -12,7 +12,9 @@ const REPORTS: &str = "/api/v1/admin/reports";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moderator_reads_only_what_was_reported_and_decides_no_case_of_their_own() {
     let site = Site::with("");
-    let (mut ann, mut moe, mut bob) = (admin(&site).await, Browser::at(&site.gateway()), Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let mut moe = Browser::at(&site.gateway());
+    let mut bob = Browser::at(&site.gateway());
     moe.sign_up("moe", json!({})).ok();
     bob.sign_up("bob", json!({})).ok();
     site.gaggle(&["admin", "grant", "moe", "--moderator", "--json"]).await.json();
@@ -64,7 +66,8 @@ async fn a_moderator_reads_only_what_was_reported_and_decides_no_case_of_their_o
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moderation_works_when_the_quota_of_the_operators_is_used_up() {
     let site = Site::with("[people]\nmegabytes_per_day = 1\n");
-    let (mut ann, mut bob) = (admin(&site).await, Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let mut bob = Browser::at(&site.gateway());
     bob.sign_up("bob", json!({})).ok();
     let spam = post(&mut bob, json!({"status": "spam"}));
     let mut cat = Browser::at(&site.gateway());

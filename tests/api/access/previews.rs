@@ -14,7 +14,8 @@ fn post(user: &mut Browser, status: &str, visibility: &str, warning: &str) -> St
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_public_site_describes_only_what_anonymous_clients_may_read() {
     let site = Site::with("");
-    let (mut ann, mut anonymous) = (Browser::at(&site.gateway()), Browser::at(&site.gateway()));
+    let mut ann = Browser::at(&site.gateway());
+    let mut anonymous = Browser::at(&site.gateway());
     ann.sign_up("ann", json!({})).ok();
     let public = post(&mut ann, "tea & \"><script>", "public", "");
     let folded = post(&mut ann, "the butler did it", "public", "spoiler");
@@ -57,7 +58,8 @@ async fn a_public_site_describes_only_what_anonymous_clients_may_read() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_private_site_reveals_nothing() {
     let site = Site::with("[people]\npublic = false\n");
-    let (mut ann, mut anonymous) = (Browser::at(&site.gateway()), Browser::at(&site.gateway()));
+    let mut ann = Browser::at(&site.gateway());
+    let mut anonymous = Browser::at(&site.gateway());
     ann.sign_up("ann", json!({})).ok();
     let url = post(&mut ann, "tea", "public", "");
     for path in [&url, "/@ann", "/@bob"] {

@@ -11,7 +11,9 @@ use gaggle_testkit::processes::app::text;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_login_by_password_gets_around_the_second_factor() {
     let site = Site::with("");
-    let (mut ann, mut bob, new) = (admin(&site).await, Browser::at(&site.gateway()), || Browser::at(&site.gateway()));
+    let mut ann = admin(&site).await;
+    let mut bob = Browser::at(&site.gateway());
+    let new = || Browser::at(&site.gateway());
     bob.sign_up("bob", json!({})).ok();
     let (secret, recovery) = turn_on(&mut bob);
 
@@ -26,7 +28,9 @@ async fn no_login_by_password_gets_around_the_second_factor() {
     let app = new().post("/api/v1/apps", json!({"client_name": "it", "redirect_uris": "urn:x"})).ok();
     let mut form =
         json!({"client_id": app["client_id"], "client_secret": app["client_secret"], "redirect_uri": "urn:x"});
-    (form["username"], form["password"], form["grant_type"]) = ("bob".into(), PASSWORD.into(), "password".into());
+    form["username"] = "bob".into();
+    form["password"] = PASSWORD.into();
+    form["grant_type"] = "password".into();
     new().post("/oauth/token", form.clone()).is(400, "mfa_required");
     new().post("/oauth/authorize", form.clone()).is(200, "name=\"otp_attempt\"");
     form["otp_attempt"] = recovery[0].to_uppercase().into();

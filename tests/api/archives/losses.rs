@@ -15,7 +15,8 @@ fn script(items: &Value) -> Vec<u8> {
 }
 
 fn tweet(id: u32, words: &str, mut more: Value) -> Value {
-    (more["id_str"], more["full_text"]) = (id.to_string().into(), words.into());
+    more["id_str"] = id.to_string().into();
+    more["full_text"] = words.into();
     more["created_at"] = format!("Mon Mar 06 10:0{id}:00 +0000 2023").into();
     json!({"tweet": more})
 }
@@ -39,7 +40,8 @@ fn texts(app: &App) -> Vec<String> {
 }
 
 fn audiences_and_edits(ann: &App, reader: &App) {
-    let (ids, circle) = (json!({"editTweetIds": ["1", "2", "3"]}), tweet(4, "circle", json!({})));
+    let ids = json!({"editTweetIds": ["1", "2", "3"]});
+    let circle = tweet(4, "circle", json!({}));
     let edit = json!({"edit_info": {"edit": {"editControlInitial": ids}}});
     let first = tweet(1, "at 5", json!({"edit_info": {"initial": ids}}));
     let reply = tweet(5, "more", json!({"in_reply_to_status_id_str": "4"}));
@@ -73,7 +75,8 @@ fn audiences_and_edits(ann: &App, reader: &App) {
 }
 
 fn long_tweets(ben: &App) {
-    let (words, unspaced) = ("tea & cake ".repeat(200), "選挙".repeat(600));
+    let words = "tea & cake ".repeat(200);
+    let unspaced = "選挙".repeat(600);
     let cut = tweet(1, &format!("@cat {}…", words[..274].replace('&', "&amp;")), json!({}));
     check_notes(&import(ben, "", &zip(&vec![("tweets.js", script(&json!([cut])))])), &["cut short"]);
     let tweets = json!([cut, tweet(2, &format!("{}… https://t.co/b", &unspaced[..390]), json!({}))]);
@@ -83,7 +86,8 @@ fn long_tweets(ben: &App) {
     check_counts(&report, [2, 0, 0]);
     check_notes(&report, &["became a thread", "without a tweet"]);
     check_counts(&import(ben, "", &archive), [0, 2, 0]);
-    let (parts, posts) = (texts(ben), statuses(ben, ben));
+    let parts = texts(ben);
+    let posts = statuses(ben, ben);
     assert_eq!(parts[..3].join(" "), format!("@cat@twitter.com {words}https://x.example/a"));
     assert_eq!(parts[3..].concat(), unspaced);
     assert_eq!(column(&posts, "in_reply_to_id"), json!([posts[1]["id"], null, posts[3]["id"], posts[4]["id"], null]));

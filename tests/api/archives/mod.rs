@@ -102,7 +102,8 @@ async fn the_command_imports_tweets_and_rejects_bad_files() {
         std::fs::write(site.path(name), bytes).unwrap();
         site.gaggle(&[&["import", name, "--json"][..], more].concat()).await
     };
-    let (mut protected, whole) = (twitter(), zip(&mastodon()));
+    let mut protected = twitter();
+    let whole = zip(&mastodon());
     protected[3].1 = br#"window.YTD.protected_history.part0 = [{"protectedHistory": {}}]"#.to_vec();
     let endless = format!(r#"{{"orderedItems":["{}"]}}"#, "a".repeat(2 << 20));
     for (name, bytes, error) in [

@@ -162,11 +162,13 @@ async fn a_signal_ends_a_command_whose_output_pipe_is_full() {
     cluster.gaggle(&["login", "bob", "--json"]).await.json();
     cluster.gaggle(&["join", "bob", "--as", "ann", "--json"]).await.json();
     cluster.gaggle(&["post", "first, @ann", "--as", "bob", "--json"]).await.json();
-    let (chat, timeline) = (&["chat", "--as", "ann"][..], &["timeline", "--follow", "--as", "ann"]);
+    let chat = &["chat", "--as", "ann"][..];
+    let timeline = &["timeline", "--follow", "--as", "ann"];
     for verb in [&["notifications", "--follow", "--as", "ann"][..], chat, timeline] {
         let mut command = cluster.command(verb);
         let mut reader = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-        let (_input, mut unread) = (reader.stdin.take(), reader.stdout.take().unwrap());
+        let _input = reader.stdin.take();
+        let mut unread = reader.stdout.take().unwrap();
         unread.read_u8().await.unwrap();
         let lines = format!("@ann {}\n", "long ".repeat(198)).repeat(200);
         assert_eq!(cli::run(&mut cluster.command(&["post", "-", "--as", "bob"]), &lines).await.status, Some(0));

@@ -15,7 +15,8 @@ fn start() -> Site {
 
 async fn invite(cluster: &Cluster) -> String {
     let invite = cluster.gaggle(&["invite", "--days", "1", "--json"]).await.json();
-    let (text, url) = (invite["invite"].as_str().unwrap(), invite["url"].as_str().unwrap());
+    let text = invite["invite"].as_str().unwrap();
+    let url = invite["url"].as_str().unwrap();
     assert_eq!(url, format!("http://{}/signup?invite={text}", cluster.gateways()[0]));
     text.to_owned()
 }
@@ -225,7 +226,8 @@ async fn revoking_a_token_reports_success_only_if_it_is_revoked() {
     let [gateway, other, _] = cluster.gateways();
     let ann = block_in_place(|| App::register(vec![gateway], "ann"));
     // This gateway does not remember the token.
-    let (app, body) = (App::at(vec![other], ""), json!({"token": ann.token}).to_string());
+    let app = App::at(vec![other], "");
+    let body = json!({"token": ann.token}).to_string();
     let revoke = || block_in_place(|| app.ask("POST", "/oauth/revoke", &body).0);
     cluster.gaggle(&["suspend", "ann", "--json"]).await.json();
     assert_eq!(revoke(), 403);

@@ -76,7 +76,8 @@ async fn users_reply_like_edit_and_search() {
     assert_eq!(lines(&cluster, "ann", &["notifications", "--all"]).await.len(), 4);
 
     let texts = async |name, arguments: &[&str]| fields(&lines(&cluster, name, arguments).await, ["author", "text"]);
-    let (first, second) = (json!(["ann", "Hello, #geese"]), json!(["bob", "Hello, @ann"]));
+    let first = json!(["ann", "Hello, #geese"]);
+    let second = json!(["bob", "Hello, @ann"]);
     assert_eq!(texts("bob", &["search", "hello"]).await, [second.clone(), first.clone()], "newest first");
     assert_eq!(texts("bob", &["search", "#geese"]).await, std::slice::from_ref(&first));
     assert_eq!(texts("bob", &["timeline", "--bookmarks"]).await, std::slice::from_ref(&first));

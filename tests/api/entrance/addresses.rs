@@ -20,7 +20,8 @@ fn change(user: &mut Browser, address: &str) -> Reply {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn six_sign_ups_with_one_address_make_one_account_which_posts_once_it_has_confirmed() {
     let (site, mail, mut ann) = start("confirm_email = true").await;
-    let (new, form) = (|| Browser::at(&site.gateway()), || json!({"email": "eve@example.org"}));
+    let new = || Browser::at(&site.gateway());
+    let form = || json!({"email": "eve@example.org"});
     new().sign_up("eve", json!({})).is(422, "required");
     let mut eve = new();
     eve.sign_up("eve", form()).ok();
@@ -51,7 +52,8 @@ async fn six_sign_ups_with_one_address_make_one_account_which_posts_once_it_has_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn confirmation_binds_every_client_but_only_accounts_that_are_newer_than_the_setting() {
     let (site, _mail, _) = start("confirm_email = true").await;
-    let (operator, post) = (site.operator().await, || Operation::post("hello".parse().unwrap()));
+    let operator = site.operator().await;
+    let post = || Operation::post("hello".parse().unwrap());
     for (name, setting) in [("old", Stored::Off), ("new", Stored::On)] {
         let client = site.client(Identity::generate().unwrap()).await;
         operator.write_all(vec![Operation::set_own(Collection::ConfirmEmail, setting)]).await.unwrap();

@@ -13,7 +13,8 @@ use gaggle_web::ids;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_applicant_learns_the_decision_at_a_login_and_by_e_mail() {
     let (site, mail, mut ann) = start("").await;
-    let (new, operator) = (|| Browser::at(&site.gateway()), site.operator().await);
+    let new = || Browser::at(&site.gateway());
+    let operator = site.operator().await;
     ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();
     let [mut bob, mut cat, mut dan, mut eve] = ["bob", "cat", "dan", "eve"].map(|name| {
         let mut browser = new();

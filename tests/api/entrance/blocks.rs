@@ -41,7 +41,8 @@ async fn a_block_covers_subdomains_and_every_spelling_of_an_address() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_block_of_a_range_has_its_severity_until_it_expires() {
     let site = Site::behind_proxy(OPEN);
-    let ([ann], anonymous) = (site.users(["ann"]), site.anonymous());
+    let [ann] = site.users(["ann"]);
+    let anonymous = site.anonymous();
     wait_for_current_version(&anonymous);
     site.gaggle(&["admin", "grant", "ann", "--json"]).await.json();
     let ann = with_scopes(&ann, "admin:read+admin:write");

@@ -36,7 +36,8 @@ async fn only_the_web_ui_gets_translated_errors() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_letter_is_in_the_language_of_its_recipient() {
     let (site, mail, mut ann) = start("").await;
-    let (mut ken, to) = (Browser::at(&site.gateway()), "ken@example.org");
+    let mut ken = Browser::at(&site.gateway());
+    let to = "ken@example.org";
     ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();
     ken.sign_up("ken", json!({"email": to, "locale": "ja"})).ok();
     let path =
@@ -59,7 +60,8 @@ async fn every_letter_is_in_the_language_of_its_recipient() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn both_spellings_of_an_international_domain_are_one_address() {
     let (site, mail, _) = start("confirm_email = true").await;
-    let (new, ascii) = (|| Browser::at(&site.gateway()), "bob@xn--mller-kva.example");
+    let new = || Browser::at(&site.gateway());
+    let ascii = "bob@xn--mller-kva.example";
     let mut bob = new();
     bob.sign_up("bob", json!({"email": "bob@müller.example"})).ok();
     confirm(&mut bob, &mail, ascii);

@@ -62,8 +62,8 @@ fn check_post_and_edits(ann: &App, bob: &App) {
 
 fn check_ownership(ann: &App, bob: &App) {
     let media = upload(ann, &samples::photo());
-    let (path, post) =
-        (format!("/api/v1/media/{}", text(&media["id"])), json!({"media_ids": [media["id"]]}).to_string());
+    let path = format!("/api/v1/media/{}", text(&media["id"]));
+    let post = json!({"media_ids": [media["id"]]}).to_string();
     assert_eq!(bob.ask("POST", "/api/v1/statuses", &post).0, 422);
     for method in ["GET", "PUT", "DELETE"] {
         assert_eq!(bob.ask(method, &path, "{}").0, 404, "{method}");
@@ -77,7 +77,8 @@ fn check_ownership(ann: &App, bob: &App) {
 
 fn check_profile(ann: &App) {
     const PATH: &str = "/api/v1/accounts/update_credentials";
-    let (photo, before) = (samples::photo(), ann.get("/api/v1/accounts/verify_credentials"));
+    let photo = samples::photo();
+    let before = ann.get("/api/v1/accounts/verify_credentials");
     let (status, me) = send_form(ann, "PATCH", PATH, &[("avatar", &photo), ("header", &photo)], &[("note", "new")]);
     assert_eq!((status, &me["source"]["note"]), (200, &json!("new")), "{me}");
     let width = |url| image::load_from_memory(&download(url)).unwrap().width();

@@ -122,7 +122,8 @@ fn check_moderation(users: &[App; 4]) {
     let parent = act(cat, "statuses", "status=@bob+unreported&visibility=direct");
     let message = act(cat, "statuses", &format!("status=@bob+rude&visibility=direct&in_reply_to_id={parent}"));
     let id = check_filing(users, &message);
-    let (path, status) = (format!("v1/admin/reports/{id}"), format!("v1/statuses/{message}"));
+    let path = format!("v1/admin/reports/{id}");
+    let status = format!("v1/statuses/{message}");
     let report = ok(moe, "GET", &path, "");
     assert!(text(&report["statuses"][0]["content"]).contains("rude") && !report.to_string().contains(&parent));
     assert_eq!(report["rules"][0]["text"], "Be kind");

@@ -61,8 +61,8 @@ fn populate(users: &[App; 3]) -> String {
     act(ann, &format!("accounts/{}/follow", bob.id), "");
     let picture = text(&upload(ann, &samples::jpeg((32, 32), 1, None))["id"]);
     let post = act(ann, "statuses", &format!("status=tea&media_ids[]={picture}"));
-    let (link, reply) =
-        (format!("status=%23tea+http://{}/about", ann.gateways[0]), format!("status=@ann&in_reply_to_id={post}"));
+    let link = format!("status=%23tea+http://{}/about", ann.gateways[0]);
+    let reply = format!("status=@ann&in_reply_to_id={post}");
     let markers = format!("home[last_read_id]={post}&notifications[last_read_id]={post}");
     for (user, method, path, form) in [
         (ann, "PATCH", "accounts/update_credentials", "fields_attributes[0][name]=a&fields_attributes[0][value]=b"),
@@ -89,7 +89,9 @@ async fn every_entity_has_the_types_that_apps_declare() {
     let (_site, anonymous) = start();
     tokio::task::block_in_place(|| {
         let users = ["ann", "bob", "cat"].map(|name| App::register(anonymous.gateways.clone(), name));
-        let (post, [ann, bob, _], mut wrong) = (populate(&users), &users, Vec::new());
+        let post = populate(&users);
+        let [ann, bob, _] = &users;
+        let mut wrong = Vec::new();
         for (path, kind) in TABLE.lines().filter(|line| line.starts_with('/')).filter_map(|line| line.split_once(' ')) {
             let response = ann.get(&format!("/api{}", path.replace("{bob}", &bob.id).replace("{post}", &post)));
             wrong.extend(mismatches(kind, &response, path));

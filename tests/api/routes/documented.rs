@@ -155,7 +155,8 @@ const OWN_ACCOUNT: &str = "/api/v1/accounts/verify_credentials";
 
 /// Each route accepts a token with only its scope, and rejects one with every unrelated scope.
 fn check_scopes(ann: &App, anonymous: &App) {
-    let (rows, cookie) = (rows(), cookie_of(&log_in(ann, "")));
+    let rows = rows();
+    let cookie = cookie_of(&log_in(ann, ""));
     let app = register_app(anonymous, "urn:x", "read+write+follow+push+profile+admin:read+admin:write");
     let token = |scope: &str| {
         let allowed = authorize(anonymous, &cookie, &format!("{app}&scope={scope}"));
@@ -174,7 +175,8 @@ fn check_scopes(ann: &App, anonymous: &App) {
             |other: &str| *scope == "read:statuses" && ["read:accounts", "read:notifications"].contains(&other);
         let is_other = |other: &&str| !scope.starts_with(*other) && !is_related(other);
         let others: Vec<&str> = granular.iter().copied().filter(is_other).collect();
-        let (only, without) = (token(scope), token(&others.join("+")));
+        let only = token(scope);
+        let without = token(&others.join("+"));
         for row in rows.iter().filter(|row| row.scope == *scope) {
             assert!(![401, 403, 405].contains(&status(&only, row)), "{} {} with {scope}", row.method, row.path);
             assert_eq!(
@@ -186,7 +188,8 @@ fn check_scopes(ann: &App, anonymous: &App) {
             );
         }
     }
-    let (follow, all) = (token("follow"), token("read+write"));
+    let follow = token("follow");
+    let all = token("read+write");
     for row in &rows {
         let is_relationship = [":blocks", ":follows", ":mutes"].iter().any(|what| row.scope.ends_with(what));
         let is_allowed = row.scope == "-" || is_relationship || row.path == OWN_ACCOUNT;
@@ -241,7 +244,8 @@ fn check_flows(ann: &App, bob: &App, names: &Names) {
 async fn every_documented_scope_and_parameter_works_or_is_rejected() {
     let (site, anonymous) = start();
     let register = |name| block_in_place(|| App::register(anonymous.gateways.clone(), name));
-    let (ann, others) = (register("ann"), ["bob", "bobby", "gone"].map(register));
+    let ann = register("ann");
+    let others = ["bob", "bobby", "gone"].map(register);
     site.gaggle(&["suspend", "gone", "--json"]).await.json();
     site.gaggle(&["admin", "grant", "ann", "--json"]).await.json();
     block_in_place(|| {

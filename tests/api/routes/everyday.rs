@@ -85,7 +85,8 @@ async fn check_paging_by_number(site: &Site, cat: &App) {
             .await
             .unwrap();
     }
-    let (mut sizes, mut max_id) = (Vec::new(), String::new());
+    let mut sizes = Vec::new();
+    let mut max_id = String::new();
     for _ in 0..4 {
         let page = block_in_place(|| cat.get(&format!("/api/v2/notifications?limit=1&max_id={max_id}")));
         let groups = page["notification_groups"].as_array().unwrap();

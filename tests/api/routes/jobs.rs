@@ -33,7 +33,8 @@ async fn a_scheduled_post_is_private_until_it_is_published_cancelled_or_rejected
     let schedule = || send(&ann, "POST", "/api/v1/statuses", &[("idempotency-key", "once")], &form).json;
     let scheduled = schedule();
     assert_eq!((&schedule(), media_status(&ann, &scheduled)), (&scheduled, 200), "a retry changes nothing");
-    let (id, posts) = (text(&scheduled["id"]), format!("accounts/{}/statuses", ann.id));
+    let id = text(&scheduled["id"]);
+    let posts = format!("accounts/{}/statuses", ann.id);
     assert_eq!(send(&bob, "GET", &format!("/api/v1/scheduled_statuses/{id}"), &[], "").status, 404);
     assert!(list(&bob, "scheduled_statuses").is_empty() && list(&ann, &posts).is_empty());
 
@@ -63,7 +64,8 @@ async fn a_scheduled_post_is_private_until_it_is_published_cancelled_or_rejected
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_push_endpoint_on_loopback_is_rejected_by_default() {
-    let ((_site, anonymous), service) = (start(), PushService::start().await);
+    let (_site, anonymous) = start();
+    let service = PushService::start().await;
     let ann = block_in_place(|| push_token(&App::register(anonymous.gateways.clone(), "ann")));
     for (scheme, reason) in [("http", "must be an HTTPS URL"), ("https", "not a public address")] {
         let reply = subscribe(&ann, &format!("{scheme}://{}/", service.addr), "");
@@ -76,7 +78,8 @@ async fn a_push_endpoint_on_loopback_is_rejected_by_default() {
 async fn pushes_share_a_token_never_collapse_and_pause_when_asked() {
     let settings = "[people]\nregistration = \"open\"\n[outbound]\nallow_private = true";
     let site = Site::behind_proxy(settings);
-    let (service, gateways) = (PushService::start().await, vec![site.gateway()]);
+    let service = PushService::start().await;
+    let gateways = vec![site.gateway()];
     let [ann, bob] = ["ann", "bob"].map(|name| block_in_place(|| App::register(gateways.clone(), name)));
     for path in ["/all", "/limited"] {
         let reply = subscribe(&push_token(&ann), &format!("http://{}{path}", service.addr), "");

@@ -34,7 +34,8 @@ fn check_revocation(anonymous: &App) {
     let (id, secret) = credentials(&app);
     let [own, second] = [(); 2].map(|()| token(anonymous, &format!("{app}&grant_type=client_credentials")));
     assert!(!own.contains(secret));
-    let (released, users) = (format!("app.{id}.{secret}"), token(anonymous, &format!("{app}&{PASSWORD_GRANT}")));
+    let released = format!("app.{id}.{secret}");
+    let users = token(anonymous, &format!("{app}&{PASSWORD_GRANT}"));
     let status = |token: &str, path| send(&with_token(anonymous, token), "GET", path, &[], "").status;
     for token in [&own, &released, &users] {
         let revoke =

@@ -50,7 +50,8 @@ impl Checker<'_> {
             assert_eq!(items(&get(&reply.link("next").unwrap()), pointer), all[1..2], "down again {path}");
             assert!(items(&get(&reply.link("prev").unwrap()), pointer).is_empty(), "above {path}");
         }
-        let (newest, oldest) = (&cursors[0], &cursors[4]);
+        let newest = &cursors[0];
+        let oldest = &cursors[4];
         for (query, expected) in [
             (format!("max_id={newest}&limit=2"), 1..3),
             (format!("since_id={oldest}&limit=2"), 0..2),
@@ -103,8 +104,8 @@ fn check_posts(checker: &mut Checker<'_>, others: &[App]) {
 
 fn check_accounts(checker: &mut Checker<'_>, others: &[App]) {
     let ann = checker.user;
-    let (ids, post) =
-        (Vec::from_iter(others.iter().map(|other| other.id.clone())), act(ann, "statuses", "status=cake"));
+    let ids = Vec::from_iter(others.iter().map(|other| other.id.clone()));
+    let post = act(ann, "statuses", "status=cake");
     let everybody = |path: &str| others.iter().for_each(|other| drop(act(other, path, "")));
     let each = |path: &str, ids: &[String]| ids.iter().for_each(|id| drop(act(ann, &path.replace("{id}", id), "")));
     everybody(&format!("statuses/{post}/favourite"));
@@ -134,7 +135,8 @@ async fn every_list_is_newest_first_and_pages_both_ways() {
     let (_site, anonymous) = start();
     tokio::task::block_in_place(|| {
         let register = |name| App::register(anonymous.gateways.clone(), name);
-        let (ann, others) = (register("ann"), shuffled(&["bob", "cat", "dan", "eve", "fay"].map(register)));
+        let ann = register("ann");
+        let others = shuffled(&["bob", "cat", "dan", "eve", "fay"].map(register));
         let mut checker = Checker { user: &ann, routes: BTreeSet::new() };
         check_posts(&mut checker, &others);
         check_accounts(&mut checker, &others);

@@ -56,7 +56,8 @@ fn check_lists(ann: &App, bob: &App, cat: &App) {
         assert_eq!(status(bob, "GET", path, ""), 404, "{path}");
     }
 
-    let (mut listed, mut home) = (payloads(ann, &format!("list?list={list}")), payloads(ann, "user"));
+    let mut listed = payloads(ann, &format!("list?list={list}"));
+    let mut home = payloads(ann, "user");
     let first = act(cat, "statuses", "status=first");
     let reply = act(bob, "statuses", &format!("status=reply&in_reply_to_id={first}"));
     let private = act(bob, "statuses", "status=private&visibility=private");

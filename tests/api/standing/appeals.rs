@@ -35,7 +35,8 @@ fn staff_decide_one_appeal_for_each_suspension() {
     let [mut ann, mut eve, mut bob] = members(&site, ["ann", "eve", "bob"]);
     let eve_id = id(&mut eve);
     sanction(&mut ann, &eve_id, "suspend", &"🪿".repeat(2_000));
-    let (first, longest) = (newest(&mut eve), "🪿".repeat(1_000));
+    let first = newest(&mut eve);
+    let longest = "🪿".repeat(1_000);
     assert_eq!(appeal(&mut bob, &first, "Not mine").status, 404);
     let attempts = [" ", &"a".repeat(1_001), &longest, &longest, "Another"];
     assert_eq!(attempts.map(|words| appeal(&mut eve, &first, words).status), [422, 422, 200, 200, 422]);

@@ -31,7 +31,9 @@ fn delete(user: &mut Browser, password: &str) -> u16 {
 fn a_suspended_user_logs_in_reads_the_reason_and_can_do_nothing_else() {
     let site = Site::start();
     let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
-    let ([bot], eve_id, (_, codes)) = (site.users(["bot"]), id(&mut eve), turn_on(&mut eve));
+    let [bot] = site.users(["bot"]);
+    let eve_id = id(&mut eve);
+    let (_, codes) = turn_on(&mut eve);
     ann.send("PUT", &format!("/api/gaggle/admin/roles/{eve_id}"), &json!({"role": "moderator"})).ok();
     sanction(&mut ann, &eve_id, "suspend", "Threats");
     sanction(&mut ann, &bot.id, "suspend", "");
@@ -89,7 +91,8 @@ fn is_locked(site: &Site, staff: &mut Browser, eve: &mut Browser) -> bool {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_suspension_of_an_earlier_release_is_a_lock_until_staff_decide_otherwise() {
     let site = Site::start();
-    let ([mut ann, mut eve], operator) = (members(&site, ["ann", "eve"]), site.operator().await);
+    let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
+    let operator = site.operator().await;
     let eve_id = id(&mut eve);
     sanction(&mut ann, &eve_id, "none", "a private review");
     let user = operator.profile(Some("eve".into())).await.unwrap().user;
@@ -152,7 +155,8 @@ async fn a_lock_lasts_as_long_as_its_suspension() {
 async fn a_lock_outlasts_an_earlier_appeal_and_its_retry_has_no_effect() {
     let site = Site::start();
     let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
-    let (eve_id, lock) = (id(&mut eve), ["suspend", "eve", "--lock", "--id", "once", "--json"]);
+    let eve_id = id(&mut eve);
+    let lock = ["suspend", "eve", "--lock", "--id", "once", "--json"];
     sanction(&mut ann, &eve_id, "suspend", "Spam");
     let strike = text(&eve.get(STANDING).ok()["strikes"][0]["id"]);
     eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "It is really me"})).ok();
@@ -184,7 +188,8 @@ fn the_text_of_a_suspension_is_private_unless_the_request_shows_it() {
 fn a_suspended_user_downloads_everything_and_leaves() {
     let site = Site::start();
     let [mut ann, mut eve] = members(&site, ["ann", "eve"]);
-    let (ann_id, eve_id) = (id(&mut ann), id(&mut eve));
+    let ann_id = id(&mut ann);
+    let eve_id = id(&mut eve);
     let picture = upload(&session(&site, &eve), &samples::photo());
     post(&mut eve, json!({"status": "my diary", "visibility": "private", "media_ids": [picture["id"]]}));
     post(&mut eve, json!({"status": "for later", "scheduled_at": "2099-01-01T00:00:00Z"}));

@@ -17,7 +17,8 @@ const SEVERED: &str = "/api/gaggle/severed";
 fn a_user_sees_and_removes_a_suspended_follower() {
     let site = Site::start();
     let [mut moe, mut ann, mut eve, mut bob] = members(&site, ["moe", "ann", "eve", "bob"]);
-    let (account, eve_id) = (format!("/api/v1/accounts/{}", id(&mut ann)), id(&mut eve));
+    let account = format!("/api/v1/accounts/{}", id(&mut ann));
+    let eve_id = id(&mut eve);
     eve.send("PATCH", "/api/v1/accounts/update_credentials", &json!({"note": "an insult"})).ok();
     for follower in [&mut moe, &mut eve, &mut bob] {
         follower.post(&format!("{account}/follow"), json!({})).ok();
@@ -43,12 +44,16 @@ fn a_user_sees_and_removes_a_suspended_follower() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_restores_the_follows_that_their_own_block_has_ended() {
     let site = Site::start();
-    let ([mut ann], operator, mut ids) = (members(&site, ["ann"]), site.operator().await, Vec::new());
+    let [mut ann] = members(&site, ["ann"]);
+    let operator = site.operator().await;
+    let mut ids = Vec::new();
     let followee = operator.profile(Some("ann".into())).await.unwrap().user;
     // More than one transaction restores.
     for number in 0..20 {
-        let (uri, handle) = (format!("https://far.example/{number}"), format!("u{number}@far.example"));
-        let (remote, follow) = (operator.as_remote(&uri), format!("{uri}/follow"));
+        let uri = format!("https://far.example/{number}");
+        let handle = format!("u{number}@far.example");
+        let remote = operator.as_remote(&uri);
+        let follow = format!("{uri}/follow");
         let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, ..RemoteActor::default() };
         let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
         remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
@@ -58,7 +63,8 @@ async fn a_user_restores_the_follows_that_their_own_block_has_ended() {
         ids.push(text(&ann.get(&format!("/api/v1/accounts/lookup?acct=u{number}@far.example")).ok()["id"]));
         ann.post(&format!("/api/v1/accounts/{}/follow", ids[number]), json!({})).ok();
     }
-    let (domain, restore) = (json!({"domain": "far.example"}), format!("{SEVERED}/restore"));
+    let domain = json!({"domain": "far.example"});
+    let restore = format!("{SEVERED}/restore");
     ann.post("/api/v1/domain_blocks", domain.clone()).ok();
     let event = &eventually("a notification", || notifications(&mut ann, "severed_relationships").pop())["event"];
     let shown = ["type", "target_name", "followers_count", "following_count"].map(|key| &event[key]);

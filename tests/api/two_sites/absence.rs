@@ -46,8 +46,9 @@ fn timeline(world: &mut World, user: &User, name: &str) -> Vec<Value> {
 fn unwanted(world: &mut World, community: &mut Community) {
     let unknown = community.publish(world, BEN, "public", None).unwrap()["uri"].clone();
     let [ann, bob, ben] = [ANN, BOB, BEN].map(|user| &community.users[user]);
-    let (mut boost, delete, fetches) =
-        (activity("Announce", ben, &unknown), activity("Delete", ben, &unknown), world.network.fetches);
+    let mut boost = activity("Announce", ben, &unknown);
+    let delete = activity("Delete", ben, &unknown);
+    let fetches = world.network.fetches;
     boost["to"] = PUBLIC.into();
     let post = create(ben, json!({"content": "buy now", "to": [PUBLIC]}));
     for (signer, activity) in [
@@ -69,7 +70,9 @@ fn unwanted(world: &mut World, community: &mut Community) {
 
 /// Ann follows Bob, and only the absent host knows Zoe.
 fn wanted(world: &mut World, Community { users, .. }: &mut Community) {
-    let (ann, bob, zoe) = (&users[ANN], &users[BOB], User::register(world, 0, "zoe"));
+    let ann = &users[ANN];
+    let bob = &users[BOB];
+    let zoe = User::register(world, 0, "zoe");
     let quote = create(bob, json!({"content": "look", "quote": expired_post(ann), "to": [PUBLIC]}));
     let dates = ["2020-01-01T00:00:00Z", "2021-01-01T00:00:00Z"];
     let mut edit = create(bob, json!({"content": "old", "published": dates[0], "updated": dates[1], "to": [PUBLIC]}));

@@ -29,11 +29,13 @@ pub(super) fn all(world: &mut World, community: &mut Community) -> Vec<String> {
 
 /// Waits until nothing is left to send and the sites agree.
 fn settle(world: &mut World, community: &Community) -> Vec<String> {
-    let (start, mut pause) = (world.trace.now_ms, 500);
+    let start = world.trace.now_ms;
+    let mut pause = 500;
     loop {
         world.skip(Duration::from_secs(20));
         world.pass(pause);
-        let (is_quiet, is_late) = (is_quiet(world), world.trace.now_ms > start + world.options.settle_ms);
+        let is_quiet = is_quiet(world);
+        let is_late = world.trace.now_ms > start + world.options.settle_ms;
         pause += 100;
         if is_quiet || is_late {
             let mut problems = [relationships(world, community), posts(world, community)].concat();
@@ -66,7 +68,8 @@ fn relationships(world: &mut World, Community { users, .. }: &Community) -> Vec<
     let shown =
         Vec::from_iter((0..ACTIVE).map(|user| users[user].relationships(world, others(user).map(|one| &users[one]))));
     let stored = [0, 1].map(|site| {
-        let (host, ids) = (world.any_host(site), Vec::from_iter(users.iter().map(|user| user.ids[site])));
+        let host = world.any_host(site);
+        let ids = Vec::from_iter(users.iter().map(|user| user.ids[site]));
         world.at(host, async move |client| {
             let mut found = Vec::new();
             for (user, other) in pairs() {
@@ -78,9 +81,10 @@ fn relationships(world: &mut World, Community { users, .. }: &Community) -> Vec<
     });
     let mut problems = Vec::new();
     for (index, (user, other)) in pairs().enumerate() {
-        let ([own, theirs], names) =
-            ([user, other].map(|one| &stored[one % 2][index]), [user, other].map(|one| users[one].name));
-        let (following, followed) = (&shown[user][other / 2]["following"], &shown[other][user / 2]["followed_by"]);
+        let [own, theirs] = [user, other].map(|one| &stored[one % 2][index]);
+        let names = [user, other].map(|one| users[one].name);
+        let following = &shown[user][other / 2]["following"];
+        let followed = &shown[other][user / 2]["followed_by"];
         if own != theirs {
             problems
                 .push(format!("records: follow and block of {names:?} are {own:?}, but {theirs:?} on the other site"));
@@ -122,10 +126,12 @@ fn read_posts(world: &mut World, Community { users, posts, .. }: &Community, sit
 }
 
 fn posts(world: &mut World, community: &Community) -> Vec<String> {
-    let (shown, mut problems) = ([0, 1].map(|site| read_posts(world, community, site)), Vec::new());
+    let shown = [0, 1].map(|site| read_posts(world, community, site));
+    let mut problems = Vec::new();
     let original = |number: usize| shown[community.posts[number].author % 2][number].as_ref();
     for (number, post) in community.posts.iter().enumerate() {
-        let (away, mut report) = (1 - post.author % 2, |what: &str| problems.push(format!("{what}: p{number}")));
+        let away = 1 - post.author % 2;
+        let mut report = |what: &str| problems.push(format!("{what}: p{number}"));
         let is_public = |parent: &usize| !community.posts[*parent].is_private;
         // A site rejects a reply to its own post from somebody who may not read that.
         let is_welcome = |parent: usize| is_public(&parent) || community.posts[parent].author % 2 != away;
@@ -180,7 +186,8 @@ fn is_about(delivery: &Delivery, post: &Post) -> bool {
 
 /// Everybody writes a followers-only post. It must be sent exactly if the other site says that it has a follower.
 fn write_for_followers(world: &mut World, community: &mut Community) -> Vec<String> {
-    let (first, users) = (community.posts.len(), &community.users);
+    let first = community.posts.len();
+    let users = &community.users;
     let shown =
         Vec::from_iter((0..ACTIVE).map(|user| users[user].relationships(world, others(user).map(|one| &users[one]))));
     // Every gateway reads the end of a domain block within two seconds.
@@ -206,7 +213,8 @@ fn write_for_followers(world: &mut World, community: &mut Community) -> Vec<Stri
 /// Whether a followers-only post was sent although its site had got the `Undo` of every follow before it was written.
 /// A host that is cut off cannot know that, and a reply also goes to its parent's author.
 fn has_leaked(world: &World, community: &Community, post: &Post) -> bool {
-    let (all, author) = (&world.network.deliveries, &community.users[post.author].uri);
+    let all = &world.network.deliveries;
+    let author = &community.users[post.author].uri;
     let of_kind = |kind: &'static str| all.iter().filter(move |one| one.activity["type"] == kind);
     let is_undone = |follow: &Delivery| {
         let mut undos = of_kind("Undo").filter(|undo| undo.activity["object"]["id"] == follow.activity["id"]);

@@ -26,7 +26,8 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
     community.introduce(world);
     community.users[BOB].relate(world, "follow", &community.users[ANN]).unwrap();
     world.pass(1_000);
-    (world.pinned, world.network.pinned) = (Some(0), Some(0));
+    world.pinned = Some(0);
+    world.network.pinned = Some(0);
     community.publish(world, ANN, "public", None).unwrap();
     world.pass(1_000);
     world.isolate(0, Some(CUT_OFF));
@@ -50,7 +51,8 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
     mark(world, &community, BEN, "favourite", 1);
     world.pass(3 * PAUSE_MS);
 
-    (world.pinned, world.network.pinned) = (None, None);
+    world.pinned = None;
+    world.network.pinned = None;
     world.end_faults();
     problems.extend(checks::all(world, &mut community));
     let home = community.users[ANN].call(world, "", "GET v1/timelines/home", &Value::Null).unwrap();
@@ -63,7 +65,8 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
 
 /// A host that is down for long must not make other servers repeat what no host can apply.
 fn like_of_a_deleted_post(world: &mut World, community: &Community) -> Option<String> {
-    let (ann, post) = (&community.users[ANN], &community.posts[0]);
+    let ann = &community.users[ANN];
+    let post = &community.posts[0];
     world.network.delay_ms = 1_000;
     mark(world, community, BOB, "favourite", 0);
     let line = format!("DELETE v1/statuses/{}", ann.find(world, post).unwrap());

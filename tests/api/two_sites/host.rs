@@ -47,7 +47,8 @@ pub(super) fn start_engines(hosts: &mut [Host], folder: &Path, clock: Clock, dat
     let mut text = format!("cluster = 'lenss'\n{}[federation]\nenabled = true\n", crate::site::OPEN);
     writeln!(text, "[web]\nurl = 'https://{}'\nbehind_proxy = true", DOMAINS[hosts[0].site]).unwrap();
     for (number, host) in (1..).zip(&*hosts) {
-        let (addr, http) = (host.addr(), host.http.local_addr().unwrap());
+        let addr = host.addr();
+        let http = host.http.local_addr().unwrap();
         let process = format!("id = 'W{number}', role = 'worker', addr = '{addr}', http = '{http}'");
         writeln!(text, "[[host]]\nname = '{}'\nprocess = [{{ {process} }}]", host.name).unwrap();
     }
@@ -61,7 +62,8 @@ pub(super) fn start_engines(hosts: &mut [Host], folder: &Path, clock: Clock, dat
 impl Host {
     pub(super) fn new(site: usize, number: usize, network: SimulatedNetwork) -> Self {
         let runtime = Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-        let (cut, bind) = (watch::Sender::new(BTreeSet::new()), || gaggle_net::bind(ANY_PORT.into()).unwrap());
+        let cut = watch::Sender::new(BTreeSet::new());
+        let bind = || gaggle_net::bind(ANY_PORT.into()).unwrap();
         // A partition also separates a gateway from the other hosts' primaries.
         let endpoint = runtime.block_on(async { ClientEndpoint::over(severable(bind(), cut.subscribe())).unwrap() });
         let (socket, start) = runtime.block_on(async { (bind(), Instant::now()) });
@@ -117,7 +119,8 @@ impl Host {
 
     /// Starts a request to its gateway.
     pub(super) fn request(&self, mut request: Request<Vec<u8>>) -> oneshot::Receiver<Response<Bytes>> {
-        let (gateway, length) = (self.gateway.clone(), request.body().len());
+        let gateway = self.gateway.clone();
+        let length = request.body().len();
         *request.uri_mut() = request.uri().path_and_query().unwrap().as_str().parse().unwrap();
         request.headers_mut().insert(header::HOST, DOMAINS[self.site].parse().unwrap());
         request.headers_mut().insert(header::CONTENT_LENGTH, length.into());

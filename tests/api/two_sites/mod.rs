@@ -82,7 +82,8 @@ fn two_sites_agree_once_messages_flow_again() {
     if let Some(seed) = replay::own_seed() {
         return simulate(seed, Options::of(seed), act_at_random);
     }
-    let (replay, first) = (Replay::build(), variable::<u64>("FIRST", 0));
+    let replay = Replay::build();
+    let first = variable::<u64>("FIRST", 0);
     let fails = |&seed: &u64| {
         let run = replay.run(TEST, seed);
         if !run.has_passed || variable("TRACE", 0) == 1 {

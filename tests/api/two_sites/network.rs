@@ -152,7 +152,8 @@ impl Network {
         trace: &mut Trace,
     ) {
         assert_eq!(request.uri().host(), Some(DOMAINS[1 - from.site]));
-        let (is_delivery, now) = (request.method() == Method::POST, trace.now_ms);
+        let is_delivery = request.method() == Method::POST;
+        let now = trace.now_ms;
         self.fetches += usize::from(!is_delivery);
         if (is_delivery && self.drops_deliveries) || self.gone.contains(&request.uri().to_string()) {
             let status = if is_delivery { 202 } else { 410 };
@@ -160,7 +161,8 @@ impl Network {
         }
         let activity: Value = serde_json::from_slice(request.body()).unwrap_or_default();
         let what = if is_delivery { summary(&activity) } else { format!("GET {}", request.uri()) };
-        let (label, delivery) = (format!("{}@{now} {what}", from.name), is_delivery.then_some(self.deliveries.len()));
+        let label = format!("{}@{now} {what}", from.name);
+        let delivery = is_delivery.then_some(self.deliveries.len());
         // A 403 for a new post means that it is not wanted.
         let refusals = [401, 404, 429, 500, 503, if activity["type"] == "Create" { 503 } else { 403 }];
         self.deliveries.extend(is_delivery.then_some(Delivery { activity, sent_ms: now, answered_ms: None }));
@@ -179,7 +181,8 @@ impl Network {
         }
         let targets = Vec::from_iter((0..hosts.len()).filter(|index| hosts[*index].site != from.site));
         for (remark, delay, responder) in copies {
-            let (label, request) = (format!("{label}{remark}"), Some(request.clone()));
+            let label = format!("{label}{remark}");
+            let request = Some(request.clone());
             let pinned = self.pinned.filter(|host| targets.contains(host));
             let to = pinned.unwrap_or_else(|| targets[self.dice.below(targets.len())]);
             self.flights.push(Flight { label, request, to, due_ms: now + delay, response: None, responder, delivery });

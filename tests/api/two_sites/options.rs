@@ -56,7 +56,8 @@ impl Options {
         };
         let names = variable("FAULTS", format!("delay,repeat,refuse,fetch,cache{more}"));
         let faults = Vec::from_iter(names.split_terminator(',').map(parse));
-        let (is_split, bit) = (faults.contains(&Partition), |bit: u64| seed & bit != 0);
+        let is_split = faults.contains(&Partition);
+        let bit = |bit: u64| seed & bit != 0;
         let hosts = [("HOSTS_A", 2 + usize::from(bit(32) && bit(64))), ("HOSTS_B", 1 + usize::from(bit(4) != bit(2)))]
             .map(|(name, count)| variable(name, if is_split { count } else { 1 }));
         Self {

@@ -90,7 +90,8 @@ fn report(world: &mut World, community: &mut Community) -> Vec<String> {
         (report.comment, report.posts.len())
     };
     cut_off(world);
-    let (post, full) = (text(&community.publish(world, ANN, "public", None).unwrap()["uri"]), "x".repeat(1_000));
+    let post = text(&community.publish(world, ANN, "public", None).unwrap()["uri"]);
+    let full = "x".repeat(1_000);
     let (comment, _) = report(world, community, &post, "rude");
     assert_eq!(report(world, community, &post, &full), (full, 0));
     heal(world);
@@ -191,8 +192,10 @@ pub(super) fn activity(kind: &str, actor: &User, object: &Value) -> Value {
 
 /// Starts a delivery to the first host.
 pub(super) fn start(world: &mut World, signer: &User, activity: &Value) -> oneshot::Receiver<Response<Bytes>> {
-    let (inbox, body) = (format!("https://{}/inbox", DOMAINS[0]), activity.to_string().into_bytes());
-    let (key, id) = (SigningKey::from_pkcs8(&super::replay::site_key()).unwrap(), format!("{}#main-key", signer.uri));
+    let inbox = format!("https://{}/inbox", DOMAINS[0]);
+    let body = activity.to_string().into_bytes();
+    let key = SigningKey::from_pkcs8(&super::replay::site_key()).unwrap();
+    let id = format!("{}#main-key", signer.uri);
     let now = world.at(0, async |client| Ok(client.cluster_time())).0 / 1_000_000;
     let headers = sign(&key, &id, "POST", &inbox.parse().unwrap(), Some(&body), now);
     let request = headers.into_iter().fold(Request::post(inbox), |request, (name, value)| request.header(name, value));

@@ -41,7 +41,8 @@ pub(super) struct User {
 impl User {
     pub(super) fn register(world: &mut World, site: usize, name: &'static str) -> Self {
         let token = Token::new(Scopes::of("read write"), "").unwrap();
-        let (key, host) = (token.key(), world.any_host(site));
+        let key = token.key();
+        let host = world.any_host(site);
         // The token is the account's first key, which saves hashing a password.
         world.at(host, async move |client| client.on_behalf_of(key).login(name).await.map(drop));
         let uri = account_uri(&format!("https://{}", DOMAINS[site]), UserId::of(&key));
@@ -52,7 +53,8 @@ impl User {
 
     /// Sends `METHOD path`. Returns `None` for an error, because users also try what is not possible.
     pub(super) fn call(&self, world: &mut World, what: &str, line: &str, body: &Value) -> Option<Value> {
-        let ((method, path), host) = (line.split_once(' ').unwrap(), world.any_host(self.site));
+        let (method, path) = line.split_once(' ').unwrap();
+        let host = world.any_host(self.site);
         let request = Request::builder()
             .method(method)
             .uri(format!("/api/{path}"))
@@ -186,7 +188,8 @@ impl Community {
 
     /// One random act.
     pub(super) fn act(&mut self, world: &mut World) -> Option<Value> {
-        let (kind, user) = (world.dice.below(20), world.dice.below(ACTIVE));
+        let kind = world.dice.below(20);
+        let user = world.dice.below(ACTIVE);
         let kind = match kind {
             _ if !world.options.only_toggles => kind,
             0..14 => 0,
@@ -203,7 +206,8 @@ impl Community {
         self.deleted.extend((kind == 16 && !world.dice.one_in(3)).then_some(number));
         let post = &self.posts[number];
         let revise = |world: &mut World, method: &str| {
-            let (what, line) = (format!("{method} {}", post.uri), format!("{method} v1/statuses/{}", post.id));
+            let what = format!("{method} {}", post.uri);
+            let line = format!("{method} v1/statuses/{}", post.id);
             let body = json!({"status": format!("p{number} edited at {}", world.trace.now_ms)});
             self.users[post.author].call(world, &what, &line, &body)
         };
@@ -249,7 +253,8 @@ impl Community {
         let last = self.last_like.filter(|_| !world.dice.one_in(4));
         let verb = if last.is_some() && world.dice.one_in(2) { "unfavourite" } else { "favourite" };
         let (user, post) = *self.last_like.insert(last.unwrap_or(new));
-        let (user, post) = (&self.users[user], &self.posts[post]);
+        let user = &self.users[user];
+        let post = &self.posts[post];
         let line = format!("POST v1/statuses/{}/{verb}", user.find(world, post)?);
         user.call(world, &format!("{verb} {}", post.uri), &line, &json!({}))
     }
@@ -261,16 +266,19 @@ impl Community {
         visibility: &str,
         parent: Option<usize>,
     ) -> Option<Value> {
-        let (user, name) = (&self.users[author], format!("p{}", self.posts.len()));
-        let (mut body, mut what) =
-            (json!({"status": name, "visibility": visibility}), format!("write {visibility} {name}"));
+        let user = &self.users[author];
+        let name = format!("p{}", self.posts.len());
+        let mut body = json!({"status": name, "visibility": visibility});
+        let mut what = format!("write {visibility} {name}");
         if let Some(parent) = parent {
             body["in_reply_to_id"] = user.find(world, &self.posts[parent])?.into();
             what += &format!(" below p{parent}");
         }
         let written_ms = world.trace.now_ms;
         let status = user.call(world, &what, "POST v1/statuses", &body)?;
-        let (uri, id, is_private) = (text(&status["uri"]), text(&status["id"]), status["visibility"] != "public");
+        let uri = text(&status["uri"]);
+        let id = text(&status["id"]);
+        let is_private = status["visibility"] != "public";
         world.trace.names.push((uri.clone(), name));
         self.posts.push(Post { author, uri, parent, is_private, written_ms, id });
         Some(status)

@@ -47,16 +47,19 @@ pub(super) struct World {
 
 impl World {
     pub(super) fn new(seed: u64, options: Options) -> Self {
-        let (mut network, mut hosts, clock) = (Network::new(Dice::new(!seed)), Vec::new(), Clock::default());
+        let mut network = Network::new(Dice::new(!seed));
+        let mut hosts = Vec::new();
+        let clock = Clock::default();
         let date = Wall(jiff::Timestamp::now().as_microsecond().unsigned_abs());
         let _folders = [0, 1].map(|site| {
-            let (folder, first) = (TempDir::new().unwrap(), hosts.len());
+            let folder = TempDir::new().unwrap();
+            let first = hosts.len();
             hosts.extend((1..=options.hosts[site]).map(|number| Host::new(site, number, network.connect())));
             start_engines(&mut hosts[first..], folder.path(), clock, date);
             folder
         });
-        let (dice, (trace, was_split, had_block, isolated, blocker, blocked_ms)) =
-            (Dice::new(seed), Default::default());
+        let dice = Dice::new(seed);
+        let (trace, was_split, had_block, isolated, blocker, blocked_ms) = Default::default();
         let mut world = Self {
             options,
             dice,
@@ -183,14 +186,16 @@ impl World {
     pub(super) fn retry_after_partition(&mut self) {
         for site in 0..2 {
             if self.was_split[site] {
-                let (host, server) = (self.any_host(site), ServerId::of(&format!("https://{}", DOMAINS[1 - site])));
+                let host = self.any_host(site);
+                let server = ServerId::of(&format!("https://{}", DOMAINS[1 - site]));
                 self.at(host, async move |client| client.retry_deliveries(&[server]).await);
             }
         }
     }
 
     pub(super) fn isolate(&mut self, site: usize, isolated: Option<usize>) {
-        (self.isolated[site], self.was_split[site]) = (isolated, true);
+        self.isolated[site] = isolated;
+        self.was_split[site] = true;
         self.trace.note(format!(
             "CUT OFF in {}: {}",
             DOMAINS[site],
@@ -203,8 +208,10 @@ impl World {
     }
 
     fn toggle_block(&mut self) {
-        let (is_new, site) = (self.blocker.is_none(), self.blocker.unwrap_or_else(|| self.dice.below(2)));
-        (self.blocker, self.had_block) = (is_new.then_some(site), true);
+        let is_new = self.blocker.is_none();
+        let site = self.blocker.unwrap_or_else(|| self.dice.below(2));
+        self.blocker = is_new.then_some(site);
+        self.had_block = true;
         let rule = DomainRule {
             domain: DOMAINS[1 - site].to_owned(),
             severity: Severity::Suspend,

@@ -26,8 +26,10 @@ struct Receiver {
 impl Receiver {
     async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let (addr, received) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(Vec::new())));
-        let (log, mut task) = (Arc::clone(&received), JoinSet::new());
+        let addr = listener.local_addr().unwrap();
+        let received = Arc::new(Mutex::new(Vec::new()));
+        let log = Arc::clone(&received);
+        let mut task = JoinSet::new();
         let receive = move |uri: Uri, body: Bytes| {
             log.lock().unwrap().push((uri, body));
             std::future::ready(StatusCode::CREATED)

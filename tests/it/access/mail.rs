@@ -87,8 +87,9 @@ async fn start_with_mail(port: &str) -> Single {
 async fn an_invite_and_a_password_reset_arrive_by_e_mail() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, mut bob, new) =
-        (admin(&single).await, Browser::at(&single.gateway()), || Browser::at(&single.gateway()));
+    let mut ann = admin(&single).await;
+    let mut bob = Browser::at(&single.gateway());
+    let new = || Browser::at(&single.gateway());
 
     ann.post("/api/gaggle/admin/invites", json!({"email": "late@example.org"})).ok();
     let invite = parameter(&smtp.next("late@example.org").await, "invite");
@@ -158,7 +159,8 @@ async fn a_device_cannot_confirm_an_address_without_the_e_mail() {
 async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, new) = (admin(&single).await, || Browser::at(&single.gateway()));
+    let mut ann = admin(&single).await;
+    let new = || Browser::at(&single.gateway());
     ann.post("/api/gaggle/admin/invites", json!({"email": "bob@example.org"})).ok();
     let invite = parameter(&smtp.next("bob@example.org").await, "invite");
     single.gaggle(&["admin", "revoke", "ann", "--json"], b"").await.json();
@@ -179,8 +181,10 @@ async fn e_mailed_links_end_with_the_address_or_the_senders_role() {
 async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start("").await;
-    let (mut ann, mut bob) = (admin(&single).await, Browser::at(&single.gateway()));
-    let (config, test) = ("/api/gaggle/admin/config", "/api/gaggle/admin/config/test_email");
+    let mut ann = admin(&single).await;
+    let mut bob = Browser::at(&single.gateway());
+    let config = "/api/gaggle/admin/config";
+    let test = "/api/gaggle/admin/config/test_email";
     let to = || json!({"to": "ann@example.org"});
     bob.sign_up("bob", json!({})).ok();
     for (method, path) in [("GET", config), ("PATCH", config), ("POST", test)] {
@@ -218,7 +222,8 @@ async fn an_admin_sets_e_mail_up_and_tests_it_but_never_reads_its_password() {
 async fn only_an_operator_chooses_a_private_smtp_server() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start("").await;
-    let (mut ann, test) = (admin(&single).await, "/api/gaggle/admin/config/test_email");
+    let mut ann = admin(&single).await;
+    let test = "/api/gaggle/admin/config/test_email";
     let server = format!("smtp://localhost:{port}");
     let form = json!({"email.from": "club@example.org", "email.smtp": server, "email.username": "club", "email.password": "sesame"});
     ann.send("PATCH", "/api/gaggle/admin/config", &form).ok();
@@ -233,7 +238,8 @@ async fn only_an_operator_chooses_a_private_smtp_server() {
 async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, new) = (admin(&single).await, || Browser::at(&single.gateway()));
+    let mut ann = admin(&single).await;
+    let new = || Browser::at(&single.gateway());
     ann.send("PUT", "/api/gaggle/email", &json!({"email": "ann@example.org", "current_password": PASSWORD})).ok();
     let code = parameter(&smtp.next("ann@example.org").await, "confirm");
     ann.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
@@ -254,7 +260,8 @@ async fn a_password_reset_revokes_more_devices_than_one_command_holds() {
 async fn a_suspension_and_the_decision_on_its_appeal_arrive_by_e_mail() {
     let Some((mut smtp, port)) = Smtp::start().await else { return skip("python3-aiosmtpd is not installed") };
     let single = start_with_mail(&port).await;
-    let (mut ann, mut eve) = (admin(&single).await, Browser::at(&single.gateway()));
+    let mut ann = admin(&single).await;
+    let mut eve = Browser::at(&single.gateway());
     let invite = single.gaggle(&["invite", "--json"], b"").await.json();
     eve.sign_up("eve", json!({"invite_code": invite["invite"], "email": "eve@example.org"})).ok();
     let code = parameter(&smtp.next("eve@example.org").await, "confirm");

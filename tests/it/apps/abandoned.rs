@@ -96,7 +96,8 @@ fn nft(commands: &str) {
 /// A kept-alive connection whose round trips have taken 200 ms, because only its data has carried acknowledgements.
 async fn distant_connection(user: &App) -> Connection {
     nft(&format!("{CHAIN}; add rule inet plug cut ip saddr {PHONE} tcp flags == ack drop"));
-    let (mut connection, round_trip) = (Connection::open(PHONE, user).await, Duration::from_millis(200));
+    let mut connection = Connection::open(PHONE, user).await;
+    let round_trip = Duration::from_millis(200);
     sleep(round_trip).await;
     connection.send_head("GET", "/api/v1/lists", 0).await;
     assert_eq!(connection.status().await, 200);
@@ -172,7 +173,8 @@ async fn old_connections_and_slow_bodies_succeed_after_a_pause_and_at_a_lone_hos
         return;
     }
     let (mut site, [ann, bob]) = cluster(&["A", "B"], ["ann", "bob"]).await;
-    let (mut old, mut idle) = (Connection::kept_alive(PHONE, &ann).await, Connection::kept_alive(PHONE, &ann).await);
+    let mut old = Connection::kept_alive(PHONE, &ann).await;
+    let mut idle = Connection::kept_alive(PHONE, &ann).await;
     site.running["A"].signal(Signal::STOP);
     sleep(Duration::from_millis(2_500)).await;
     site.running["A"].signal(Signal::CONT);

@@ -12,7 +12,8 @@ const ME: &str = "/api/v1/accounts/verify_credentials";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_act_that_changes_nothing_on_its_side_of_a_partition_still_wins() {
     let (mut site, [ann, bob, cat]) = cluster(&["A", "B"], ["ann", "bob", "cat"]).await;
-    let (post, other) = (bob.post("hello"), bob.post("again"));
+    let post = bob.post("hello");
+    let other = bob.post("again");
     let set = |user: &App, prefix: &str| {
         act(user, &account(&bob, &format!("{prefix}follow")));
         act(user, &account(&cat, &format!("{prefix}block")));
@@ -27,7 +28,8 @@ async fn an_act_that_changes_nothing_on_its_side_of_a_partition_still_wins() {
     set(&ann, "un");
     ann.call("PATCH", PROFILE, "", &json!({"display_name": "Annie"}));
     switch(&mut site, &["A"], &["B"]).await;
-    let (ann_at_b, bob_at_b) = (at(&site, "B", &ann), at(&site, "B", &bob));
+    let ann_at_b = at(&site, "B", &ann);
+    let bob_at_b = at(&site, "B", &bob);
     let notified = each(&bob_at_b.get("/api/v1/notifications"), "/id");
     set(&ann_at_b, "");
     assert_eq!(act(&ann_at_b, &status(&other, "/reblog"))["id"], boost["id"], "a repeated boost keeps its id");

@@ -41,7 +41,8 @@ impl Connection {
 
     /// Begins a request whose form has this length.
     pub(super) async fn send_head(&mut self, method: &str, path: &str, length: usize) {
-        let (host, token) = (&self.user.gateways[0], &self.user.token);
+        let host = &self.user.gateways[0];
+        let token = &self.user.token;
         let head = format!(
             "{method} {path} HTTP/1.1\r\nhost: {host}\r\nauthorization: Bearer {token}\r\n\
              content-type: application/x-www-form-urlencoded\r\ncontent-length: {length}\r\n\r\n"
@@ -56,7 +57,8 @@ impl Connection {
     /// Closes it as soon as the gateway has read all that was sent. The HTTP server may drop a request that it reads later.
     pub(super) async fn close_once_read(self) {
         let port = format!(":{:04X} ", self.stream.get_ref().local_addr().unwrap().port());
-        let (deadline, empty_queues) = (Instant::now() + PATIENCE, " 00000000:00000000 ");
+        let deadline = Instant::now() + PATIENCE;
+        let empty_queues = " 00000000:00000000 ";
         let is_unread =
             |socket: &str| socket.contains(&port) && socket.contains(" 01 ") && !socket.contains(empty_queues);
         while std::fs::read_to_string("/proc/net/tcp").unwrap().lines().any(is_unread) {

@@ -18,10 +18,12 @@ use gaggle_testkit::processes::{App, cli, clock, site, skip};
 async fn writes_that_wait_for_a_stalled_disk_keep_their_order_and_are_sent_once() {
     let disk = SlowDisk::build();
     let (_site, [ann, bob]) = cluster_under(disk.wrapper(), &["A"], ["ann", "bob"]).await;
-    let (post, mut waiting) = (bob.post("hello"), Vec::new());
+    let post = bob.post("hello");
+    let mut waiting = Vec::new();
     disk.stall();
     // The first write occupies the disk.
-    let (boost, unboost) = (status(&post, "/reblog"), status(&post, "/unreblog"));
+    let boost = status(&post, "/reblog");
+    let unboost = status(&post, "/unreblog");
     let paths = [&account(&bob, "follow"), "/api/v1/statuses?status=queued", &boost, &unboost];
     for (path, pause) in paths.into_iter().zip([300, 500, 700, 200]) {
         let mut connection = Connection::open(LOCAL, &ann).await;
@@ -73,7 +75,9 @@ async fn requests_that_arrive_during_a_pause_succeed_in_their_order() {
 
 /// Sends requests one after the other while the disk stalls. Returns their statuses, and the syncs that they take.
 async fn queue_up(disk: &SlowDisk, user: &App, paths: impl Iterator<Item = String>) -> (Vec<u16>, u64) {
-    let (before, mut waiting, mut statuses) = (disk.syncs(), Vec::new(), Vec::new());
+    let before = disk.syncs();
+    let mut waiting = Vec::new();
+    let mut statuses = Vec::new();
     disk.stall();
     for path in paths {
         let mut connection = Connection::open(LOCAL, user).await;

@@ -31,11 +31,13 @@ async fn what_was_written_across_a_partition_is_new_and_unread_once() {
     }
     converged(&site).await;
     site.kill("B");
-    let (late, late_post) = (message(&bob, "@ann @dan late"), bob.post("a late post"));
+    let late = message(&bob, "@ann @dan late");
+    let late_post = bob.post("a late post");
     let seen_by_dan = each(&dan.get(NOTIFICATIONS), "/id");
 
     switch(&mut site, &["A"], &["B"]).await;
-    let (ann, cat) = (at(&site, "B", &ann), at(&site, "B", &cat));
+    let ann = at(&site, "B", &ann);
+    let cat = at(&site, "B", &cat);
     message(&cat, "@ann on time");
     let to_dan = message(&cat, "@dan on time");
     cat.post("a post on time");

@@ -48,9 +48,11 @@ async fn a_post_keeps_the_id_that_its_author_was_given_and_streams_delete_the_ot
 async fn an_orderly_stop_gives_no_post_a_second_id() {
     let (mut site, [ann]) = cluster(&["A", "B"], ["ann"]).await;
     let ann = App { gateways: ["A", "B"].map(|id| site.gateway(id).to_string()).into(), ..ann };
-    let (stream, mut given) = (events(&at(&site, "B", &ann), &[]), BTreeSet::new());
+    let stream = events(&at(&site, "B", &ann), &[]);
+    let mut given = BTreeSet::new();
     for round in 0..3 {
-        let (is_stopped, up) = (AtomicBool::new(false), site.running.remove("A").unwrap());
+        let is_stopped = AtomicBool::new(false);
+        let up = site.running.remove("A").unwrap();
         let write = |writer| {
             let numbers = (0..12).take_while(|_| !is_stopped.load(Ordering::Relaxed));
             numbers.map(|number| text(&ann.post(&format!("{round} {writer} {number}"))["id"])).collect::<Vec<_>>()

@@ -57,12 +57,14 @@ fn inspect_server(ann: &Page, domain: &str) {
 async fn an_admin_acts_on_selections_and_blocks_a_server_as_a_user() {
     let Some(driver) = Driver::start() else { return };
     let (near, far) = tokio::join!(site(""), site(""));
-    let (gateway, domain) = (&near.gateway(), &far.gateway());
+    let gateway = &near.gateway();
+    let domain = &far.gateway();
     tokio::task::block_in_place(|| {
         wait_for_current_version(&App::at(vec![gateway.clone()], ""));
         let ann = Page::sign_up(&driver, gateway, "ann", PASSWORD);
         ann.click("[data-action=accept-offer]");
-        let (cat, bob) = (user(&near, "cat"), user(&far, "bob"));
+        let cat = user(&near, "cat");
+        let bob = user(&far, "bob");
         follow(&bob, &format!("ann@{gateway}"));
         send(&bob, "statuses", json!({"status": format!("@cat@{gateway} secret"), "visibility": "direct"}));
         bob.post(&format!("@cat@{gateway} cheap feathers"));

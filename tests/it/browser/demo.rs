@@ -32,7 +32,8 @@ fn check_guards(page: &Page, gateway: &str) {
     let cookies = page.send("/goog/cdp/execute", &json!({"cmd": "Network.getCookies", "params": {}}));
     let token = text(&cookies["cookies"][0]["value"]);
     let other = text(&App::at(vec![gateway.to_owned()], "").get("/api/gaggle/gateways")[4]);
-    let (cookie, bearer) = (("cookie", format!("gaggle={token}")), ("authorization", format!("Bearer {token}")));
+    let cookie = ("cookie", format!("gaggle={token}"));
+    let bearer = ("authorization", format!("Bearer {token}"));
     for (origin, (name, value), status) in [
         (other.as_str(), &cookie, 422),
         ("http://localhost:1", &cookie, 401),
@@ -95,7 +96,8 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     let temporary = format!("TMPDIR={}", folder.path().display());
     let up = Up::other(&["env", &temporary, binary(), "up", "--demo", "--json"], folder.path());
     let [topology, link] = ["topology", "url"].map(|key| text(&up.line(PATIENCE).parse::<Value>().unwrap()[key]));
-    let (page, link) = (Page::new(&driver, "guest"), link.trim_start_matches("http://"));
+    let page = Page::new(&driver, "guest");
+    let link = link.trim_start_matches("http://");
     page.open(link);
     page.click("form button");
     shows(&page, "main article", "demo bot");

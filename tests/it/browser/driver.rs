@@ -69,10 +69,12 @@ impl Server {
     fn start() -> Option<Self> {
         Command::new("chromedriver").arg("--version").output().ok()?;
         // With `--port=0` it picks a port that is free for IPv6, and exits if that port is taken for IPv4.
-        let (mut command, ports) = (Command::new("sh"), Ports::reserve());
+        let mut command = Command::new("sh");
+        let ports = Ports::reserve();
         command.args(["-c", KEEPER, "sh", &ports.get(1).to_string()]).env("TMPDIR", browser_folder().keep());
         let mut keeper = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let (output, mut printed) = (BufReader::new(keeper.stdout.take().unwrap()), Vec::new());
+        let output = BufReader::new(keeper.stdout.take().unwrap());
+        let mut printed = Vec::new();
         let server =
             Self { address: format!("http://127.0.0.1:{}/session", ports.get(1)), _keeper: keeper, _ports: ports };
         let mut lines = output.lines().map_while(Result::ok).inspect(|line| printed.push(line.clone()));

@@ -14,7 +14,8 @@ async fn an_applicant_waits_confirms_an_address_and_later_blocks_sign_ups() {
     let Some(driver) = Driver::start() else { return };
     let mail = Mailbox::start();
     let single = start(&format!("[people]\nconfirm_email = true\n{}", mail.settings())).await;
-    let (gateway, mut ann) = (single.gateway(), Browser::at(&single.gateway()));
+    let gateway = single.gateway();
+    let mut ann = Browser::at(&single.gateway());
     ann.sign_up("ann", json!({"email": "ann@example.org"})).ok();
     single.gaggle(&["admin", "grant", "ann", "--json"], b"").await.json();
     ann.send("PUT", "/api/gaggle/admin/approval", &json!({"required": true})).ok();

@@ -261,7 +261,9 @@ async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
     let Some(driver) = Driver::start() else { return };
     let (here, mut there) = tokio::join!(site(""), site(""));
     let (ann, bob) = tokio::task::block_in_place(|| {
-        let (gateway, bob, cat) = (here.gateway(), user(&there, "bob"), user(&there, "cat"));
+        let gateway = here.gateway();
+        let bob = user(&there, "bob");
+        let cat = user(&there, "cat");
         let ann = Page::sign_up(&driver, &gateway, "ann", PASSWORD);
         check_size(&ann, "Home on a site that federates");
         ann.click("[data-action=close-welcome]");

@@ -88,7 +88,8 @@ fn recover(admin: &Page, member: &Page, gateway: &str) {
 async fn an_invited_member_chooses_a_password_and_posts_on_a_phone_and_on_a_desktop() {
     let Some(driver) = Driver::start() else { return };
     let single = start("[people]\nregistration = \"invite\"\npublic = false\n").await;
-    let (gateway, first) = (single.gateway(), single.gaggle(&["invite", "--json"], b"").await.json());
+    let gateway = single.gateway();
+    let first = single.gaggle(&["invite", "--json"], b"").await.json();
     let ann = block_in_place(|| {
         let ann = Page::new(&driver, "ann");
         join(&ann, &gateway, &text(&first["invite"]), [1_280, 800]);

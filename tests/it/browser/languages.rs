@@ -22,14 +22,16 @@ async fn sign_up_a_reply_and_a_reset_are_in_japanese_and_arabic() {
     let Some(driver) = Driver::start() else { return };
     let mail = Mailbox::start();
     let single = start(&format!("[people]\nconfirm_email = true\n{}", mail.settings())).await;
-    let (gateway, mut ann) = (single.gateway(), Browser::at(&single.gateway()));
+    let gateway = single.gateway();
+    let mut ann = Browser::at(&single.gateway());
     ann.sign_up("ann", json!({"email": "ann@example.org"})).ok();
     let code = parameter(&mail.take("ann@example.org", "confirm="), "confirm");
     ann.post("/api/gaggle/email/confirm", json!({"code": code})).ok();
     let post = text(&ann.post("/api/v1/statuses", json!({"status": "Linux"})).ok()["id"]);
     for (code, direction, reply) in [("ja", "ltr", "ありがとう"), ("ar", "rtl", "شكرا لك، هل جربت Linux من قبل؟")]
     {
-        let (page, address) = (Page::new(&driver, code), format!("{code}@example.org"));
+        let page = Page::new(&driver, code);
+        let address = format!("{code}@example.org");
         let open_link = |part: &str| {
             let letter = mail.take(&address, part);
             assert!(!letter.is_ascii() && !letter.contains(" ignore "), "{letter}");
@@ -85,7 +87,8 @@ async fn sign_up_a_reply_and_a_reset_are_in_japanese_and_arabic() {
 async fn the_keys_paths_and_lists_of_mastodon_work() {
     let Some(driver) = Driver::start() else { return };
     let single = start("").await;
-    let (gateway, mut api) = (single.gateway(), Browser::at(&single.gateway()));
+    let gateway = single.gateway();
+    let mut api = Browser::at(&single.gateway());
     let ann = Page::register(&driver, &gateway, "ann", PASSWORD);
     single.gaggle(&["admin", "grant", "ann", "--json"], b"").await.json();
     api.log_in("ann", PASSWORD, "").ok();
@@ -148,7 +151,8 @@ async fn the_keys_paths_and_lists_of_mastodon_work() {
 async fn the_reason_of_a_wave_is_translated_and_a_list_keeps_its_numbers() {
     let Some(driver) = Driver::start() else { return };
     let single = start("").await;
-    let (gateway, mut ann) = (single.gateway(), Browser::at(&single.gateway()));
+    let gateway = single.gateway();
+    let mut ann = Browser::at(&single.gateway());
     ann.sign_up("ann", json!({})).ok();
     single.gaggle(&["admin", "grant", "ann", "--json"], b"").await.json();
     let ken = Page::register(&driver, &gateway, "ken", PASSWORD);

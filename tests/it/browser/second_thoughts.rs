@@ -77,7 +77,8 @@ fn check_double_click(ann: &Page) {
 #[ignore = "needs Chromium"]
 async fn what_is_left_or_taken_back_leaves_no_trace() {
     in_browser(|driver, gateway| {
-        let (ann, bob) = (Page::register(driver, gateway, "ann", ""), Page::register(driver, gateway, "bob", ""));
+        let ann = Page::register(driver, gateway, "ann", "");
+        let bob = Page::register(driver, gateway, "bob", "");
         check_edit(&ann, gateway);
         check_hashtag(&ann, gateway);
         check_double_click(&ann);

@@ -15,14 +15,16 @@ use gaggle_testkit::processes::{Cluster, Ups};
 async fn proxy(listener: TcpListener, gateway: String, silence: Arc<Notify>) {
     let mut connections = JoinSet::new();
     while let Ok((mut browser, _)) = listener.accept().await {
-        let (mut gateway, silence) = (TcpStream::connect(&gateway).await.unwrap(), silence.clone());
+        let mut gateway = TcpStream::connect(&gateway).await.unwrap();
+        let silence = silence.clone();
         connections.spawn(async move {
             tokio::select! {
                 biased;
                 () = silence.notified() => {}
                 _ = copy_bidirectional(&mut browser, &mut gateway) => return,
             }
-            let ((mut responses, mut requests), mut lost) = (gateway.split(), sink());
+            let (mut responses, mut requests) = gateway.split();
+            let mut lost = sink();
             let _ = tokio::join!(copy(&mut browser, &mut requests), copy(&mut responses, &mut lost));
         });
     }
@@ -37,7 +39,8 @@ async fn a_post_without_a_response_is_posted_once_and_the_stream_resumes() {
     let mut cluster = Cluster::prepare(Ups::One);
     std::fs::write(cluster.topology(), format!("{}\n[web]\nurl = \"http://{front}\"\n", cluster.lenss())).unwrap();
     cluster.start_again().await;
-    let ([gateway, other, _], silence) = (cluster.gateways(), Arc::new(Notify::new()));
+    let [gateway, other, _] = cluster.gateways();
+    let silence = Arc::new(Notify::new());
     let mut tasks = JoinSet::new();
     tasks.spawn(proxy(listener, gateway, silence.clone()));
     block_in_place(|| {

@@ -25,7 +25,8 @@ pub(super) struct Fediverse {
 
 impl Fediverse {
     pub(super) async fn prepare(gateway: &str) -> Self {
-        let (mut peer, user) = (Peer::start(gateway.to_owned()).await, App::register(vec![gateway.to_owned()], "kim"));
+        let mut peer = Peer::start(gateway.to_owned()).await;
+        let user = App::register(vec![gateway.to_owned()], "kim");
         NAME.clone_into(&mut peer.site_name);
         until(200, || user.ask("GET", "/actor", "").0);
         let author = text(&uri(&user)).rsplit('~').next().unwrap().parse().unwrap();
@@ -36,7 +37,8 @@ impl Fediverse {
     }
 
     pub(super) fn send(&self) {
-        let (peer, unknown) = (&self.peer, json!(self.peer.url("sam/1")));
+        let peer = &self.peer;
+        let unknown = json!(self.peer.url("sam/1"));
         let mention = json!({"quote": self.expired, "tag": [{"type": "Mention", "href": self.account}]});
         thread::scope(|scope| {
             scope.spawn(|| peer.create("pat", "wanted", mention));

@@ -66,7 +66,8 @@ async fn run(condition: Condition) {
     let settings = format!("behind_proxy = {}\n[people]\nregistration = 'open'\n{FEDERATING}", condition.has_proxy);
     let mut site = Site::new(&HOSTS.map(|id| (id, Some(Ipv4Addr::LOCALHOST))), &settings);
     let links = (condition.round_trip_ms > 0).then(|| Links::insert(&site, &HOSTS));
-    let (disk, gateways) = (SlowDisk::build(), HOSTS.map(|id| site.gateway(id).to_string()));
+    let disk = SlowDisk::build();
+    let gateways = HOSTS.map(|id| site.gateway(id).to_string());
     site.start_with(&[disk.wrapper(), vec![binary().to_owned()]].concat(), &HOSTS).await;
     gateways.iter().for_each(|gateway| wait_for_current_version(&App::at(vec![gateway.clone()], "")));
     let proxy = if condition.has_proxy { Proxy::start(&site.path(""), &gateways).await } else { None };

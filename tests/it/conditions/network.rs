@@ -25,7 +25,8 @@ pub(super) struct Links {
 impl Links {
     /// Changes the topology files of a site that has not started.
     pub(super) fn insert(site: &Site, ids: &[&str]) -> Self {
-        let (one_way, mut relays) = (watch::Sender::new(Duration::ZERO), JoinSet::new());
+        let one_way = watch::Sender::new(Duration::ZERO);
+        let mut relays = JoinSet::new();
         for process in ids.iter().map(|id| site.address(id)) {
             let front = bind();
             let relayed = format!("addr = \"{}\"\nlisten = \"{process}\"", front.local_addr().unwrap());
@@ -53,7 +54,9 @@ fn bind() -> Arc<UdpSocket> {
 /// Forwards like a NAT: the process sees each peer at a socket of its own.
 async fn relay(front: Arc<UdpSocket>, process: SocketAddr, delay: watch::Receiver<Duration>) {
     let (queue, mut queued) = mpsc::unbounded_channel::<(Instant, Arc<UdpSocket>, SocketAddr, Vec<u8>)>();
-    let (mut tasks, mut backs, mut buffer) = (JoinSet::new(), BTreeMap::new(), vec![0; 1 << 16]);
+    let mut tasks = JoinSet::new();
+    let mut backs = BTreeMap::new();
+    let mut buffer = vec![0; 1 << 16];
     tasks.spawn(async move {
         while let Some((due, socket, to, bytes)) = queued.recv().await {
             sleep_until(due).await;
@@ -65,8 +68,11 @@ async fn relay(front: Arc<UdpSocket>, process: SocketAddr, delay: watch::Receive
     };
     while let Ok((length, peer)) = front.recv_from(&mut buffer).await {
         let back = backs.entry(peer).or_insert_with(|| {
-            let (back, front, send) = (bind(), Arc::clone(&front), send.clone());
-            let (socket, mut buffer) = (Arc::clone(&back), buffer.clone());
+            let back = bind();
+            let front = Arc::clone(&front);
+            let send = send.clone();
+            let socket = Arc::clone(&back);
+            let mut buffer = buffer.clone();
             tasks.spawn(async move {
                 while let Ok((length, _)) = socket.recv_from(&mut buffer).await {
                     send(&front, peer, &buffer[..length]);
@@ -89,7 +95,8 @@ impl Proxy {
     /// Returns `None` if nginx is not installed.
     pub(super) async fn start(folder: &Path, gateways: &[String]) -> Option<Self> {
         let is_installed = |program: &&str| Command::new(program).arg("-v").output().is_ok();
-        let (program, ports) = (["nginx", "/usr/sbin/nginx"].into_iter().find(is_installed)?, Ports::reserve());
+        let program = ["nginx", "/usr/sbin/nginx"].into_iter().find(is_installed)?;
+        let ports = Ports::reserve();
         let addresses =
             Vec::from_iter((1..).take(gateways.len()).map(|number| format!("127.0.0.1:{}", ports.get(number))));
         let servers =

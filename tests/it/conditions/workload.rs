@@ -91,7 +91,8 @@ impl<'a> Workload<'a> {
                 scope.spawn(|| user.poll_notifications(is_done));
             }
             let rounds = scope.spawn(|| {
-                let (mut rounds, mut is_last) = (0, false);
+                let mut rounds = 0;
+                let mut is_last = false;
                 while !is_last {
                     thread::sleep(IDLE);
                     is_last = is_calm.load(Ordering::SeqCst);
@@ -126,7 +127,8 @@ impl<'a> Workload<'a> {
             json!({"posts": posts, "pictures": rounds, "likes": [true, 1], "boosts": [false, 0], "follows": false});
         for (user, next) in self.ring() {
             let app = App::at(vec![gateway.to_owned()], &user.app.token);
-            let (mut posts, mut pictures) = (Vec::new(), 0);
+            let mut posts = Vec::new();
+            let mut pictures = 0;
             for post in app.get(&format!("/api/v1/accounts/{}/statuses?limit=40", user.app.id)).as_array().unwrap() {
                 posts.push(
                     text(&post["content"]).trim_start_matches("<p>").split('<').next().unwrap().trim().to_owned(),
@@ -156,7 +158,8 @@ impl<'a> Workload<'a> {
 impl User {
     /// Polls from the newest id that it has seen, until the rounds are done and every mention has arrived.
     fn poll_notifications(&self, is_done: &AtomicBool) {
-        let (mut newest, mut deadline) = ("0".to_owned(), None);
+        let mut newest = "0".to_owned();
+        let mut deadline = None;
         loop {
             let (status, page) = self.app.ask("GET", &format!("/api/v1/notifications?min_id={newest}"), "");
             assert_eq!(status, 200, "{} polls: {page}", self.app.name);

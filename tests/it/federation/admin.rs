@@ -37,7 +37,8 @@ fn delivery(admin: &App) -> Value {
 
 fn check_instance(ann: &App, bob: &App) {
     let anonymous = App::at(ann.gateways.clone(), "");
-    let (instance, node) = (anonymous.get("/api/v2/instance"), anonymous.get("/nodeinfo/2.0"));
+    let instance = anonymous.get("/api/v2/instance");
+    let node = anonymous.get("/nodeinfo/2.0");
     assert_eq!([&instance["federation"]["enabled"], &instance["configuration"]["limited_federation"]], [true, false]);
     assert_eq!(instance["domain"], ann.gateways[0]);
     assert_eq!(node["protocols"], json!(["activitypub"]));
@@ -75,7 +76,8 @@ fn check_reports(ann: &App, bob: &App) {
 
 /// `eve` is at a third site.
 fn check_block([ann, cat, bob, eve]: [&App; 4]) {
-    let (domain, account) = (&bob.gateways[0], format!("/api/v1/accounts/{}", id_of(ann, &handle(bob))));
+    let domain = &bob.gateways[0];
+    let account = format!("/api/v1/accounts/{}", id_of(ann, &handle(bob)));
     let path = add_rule(ann, "block", json!({"domain": domain, "private_comment": "loud"}));
     until(["near #tea"], || public(cat));
     assert!(home(ann).contains(&"far #tea".to_owned()), "followers still read a silenced domain");
@@ -108,7 +110,8 @@ fn check_block([ann, cat, bob, eve]: [&App; 4]) {
 }
 
 fn check_lists(ann: &App, cat: &App) {
-    let (blocks, csv) = ("/api/v1/admin/domain_blocks", "/api/gaggle/admin/domain_blocks.csv");
+    let blocks = "/api/v1/admin/domain_blocks";
+    let csv = "/api/gaggle/admin/domain_blocks.csv";
     add_rule(ann, "allow", json!({"domain": "Friend.example"}));
     let status = |user: &App, rule: Value| user.ask("POST", blocks, &rule.to_string()).0;
     for domain in [&ann.gateways[0], "https://a.example/", "friend.example"] {
@@ -135,7 +138,8 @@ fn check_lists(ann: &App, cat: &App) {
 async fn admins_silence_block_and_unblock_a_domain() {
     let (here, there, third) = tokio::join!(site("reject_words = \"cheap pills\"\n"), site(""), site(""));
     block_in_place(|| {
-        let (ann, bob) = (admin(&here, "ann"), admin(&there, "bob"));
+        let ann = admin(&here, "ann");
+        let bob = admin(&there, "bob");
         let cat = user(&here, "cat");
         follow(&ann, &handle(&bob));
         follow(&bob, &handle(&ann));
@@ -152,7 +156,8 @@ async fn a_site_enforces_its_allow_list_rate_limit_and_remote_retention() {
     let (here, there) =
         tokio::join!(site("allow_list = true\npost_max_age = \"4s\"\nactivities_per_minute = 8\n"), site(""));
     block_in_place(|| {
-        let (ann, bob) = (admin(&here, "ann"), admin(&there, "bob"));
+        let ann = admin(&here, "ann");
+        let bob = admin(&there, "bob");
         assert_eq!(resolve(&ann, "accounts", &format!("@{}", handle(&bob))), None);
         let rule = json!({"domain": bob.gateways[0], "severity": "suspend"});
         let allow = add_rule(&ann, "allow", rule.clone());

@@ -24,7 +24,8 @@ async fn a_follower_elsewhere_gets_the_delete_of_an_old_post() {
     here.start_with(&clock::wrapper(&file)[1..]).await;
     let peer = Peer::start(here.gateway()).await;
     block_in_place(|| {
-        let (ann, mut browser) = (user(&here, "ann"), Browser::at(&here.gateway()));
+        let ann = user(&here, "ann");
+        let mut browser = Browser::at(&here.gateway());
         peer.actor("bob", json!({}));
         peer.act("bob", "Follow", &uri(&ann));
         until(1, || ann.get("/api/v1/accounts/verify_credentials")["followers_count"].take());
@@ -32,7 +33,8 @@ async fn a_follower_elsewhere_gets_the_delete_of_an_old_post() {
         peer.take("Create");
         browser.log_in("ann", PASSWORD, "").ok();
         let mut policy = browser.get("/api/gaggle/auto_delete").ok();
-        (policy["days"], policy["now"]) = (json!(1), json!(jiff::Timestamp::now().as_second() + LATER));
+        policy["days"] = json!(1);
+        policy["now"] = json!(jiff::Timestamp::now().as_second() + LATER);
         policy["current_password"] = PASSWORD.into();
         clock::set(&file, LATER);
         eventually("the new date", || {

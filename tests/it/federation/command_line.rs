@@ -82,7 +82,8 @@ async fn site_that_is_turned_on() -> Single {
 }
 
 async fn follow_and_read(here: &Single, there: &Single) {
-    let (ann, bob) = (format!("ann@{}", here.gateway()), format!("bob@{}", there.gateway()));
+    let ann = format!("ann@{}", here.gateway());
+    let bob = format!("bob@{}", there.gateway());
     let uri = publish(there, "before_the_follow").await;
     let fetched = json(here, &format!("search {uri}")).await;
     assert_eq!([&fetched["author"], &fetched["text"], &fetched["uri"]], [&bob, "before the follow", &uri]);
@@ -152,7 +153,8 @@ async fn mention_and_report(here: &Single, there: &Single) {
 
 /// A row for another server must never mean the local account with the same name.
 async fn import_lists(here: &Single, there: &Single) {
-    let (fay, gus) = (format!("fay@{}", there.gateway()), format!("gus@{}", there.gateway()));
+    let fay = format!("fay@{}", there.gateway());
+    let gus = format!("gus@{}", there.gateway());
     for (site, name) in [(there, "fay"), (there, "bob"), (here, "fay"), (here, "gus"), (here, "ann")] {
         ok(site, &format!("login {name}")).await;
     }
@@ -166,7 +168,8 @@ async fn import_lists(here: &Single, there: &Single) {
 }
 
 async fn block_and_allow(here: &Single, there: &Single) {
-    let (domain, bob) = (there.gateway(), format!("bob@{}", there.gateway()));
+    let domain = there.gateway();
+    let bob = format!("bob@{}", there.gateway());
     until_shown(here, "federation status --json", "\"last_success\":\"").await;
     let status = json(here, "federation status").await;
     assert_eq!(
@@ -246,7 +249,8 @@ async fn diagnose_and_configure(here: &Single) {
     let found = findings().await;
     assert!(found.iter().any(|one| one.starts_with("false other servers know this site as")), "{found:?}");
 
-    let (port, http) = (here.ports.get(3), here.ports.get(8));
+    let port = here.ports.get(3);
+    let http = here.ports.get(8);
     let init =
         format!("init c --topology new/t.toml --address 127.0.0.1 --port {port} --http 127.0.0.1:{http} --federate");
     assert_fails(&gaggle(here, &format!("{init} --url http://localhost:{http}")).await, 2, "needs an https URL");

@@ -19,7 +19,8 @@ fn check_requests(peer: &Peer, ann: &App, cat: &App) {
         (peer.deliver("bo", json!({"type": "QuoteRequest", "object": post["uri"], "instrument": note})), note)
     };
     let open = ann.post("open");
-    let ((request, note), accept) = (ask(&open), peer.take("Accept"));
+    let (request, note) = ask(&open);
+    let accept = peer.take("Accept");
     let stamp = peer.fetch(&accept["result"]);
     assert_eq!(
         [&accept["object"]["id"], &stamp["interactingObject"], &stamp["interactionTarget"], &stamp["attributedTo"]],
@@ -40,7 +41,9 @@ fn check_own_quotes(peer: &Peer, ann: &App) {
     let careful =
         copy(ann, &peer.note("bo", "ask me", json!({"interactionPolicy": {"canQuote": {"manualApproval": PUBLIC}}})));
     let state = |status: &Value| ann.get(&path(status, ""))["quote"]["state"].clone();
-    let ((_, own), request, stamp) = (quote(ann, &careful), peer.take("QuoteRequest"), json!(peer.url("stamps/1")));
+    let (_, own) = quote(ann, &careful);
+    let request = peer.take("QuoteRequest");
+    let stamp = json!(peer.url("stamps/1"));
     assert_eq!([&request["object"], &request["instrument"]["id"]], [&careful["uri"], &own["uri"]]);
     let accept = json!({"type": "Accept", "object": request["id"], "result": stamp});
     peer.deliver("di", accept.clone());
@@ -56,8 +59,8 @@ fn check_own_quotes(peer: &Peer, ann: &App) {
 }
 
 fn check_quotes_of_others(peer: &Peer, ann: &App) {
-    let (original, state) =
-        (peer.note("di", "original", json!({})), |note: &Value| copy(ann, note)["quote"]["state"].clone());
+    let original = peer.note("di", "original", json!({}));
+    let state = |note: &Value| copy(ann, note)["quote"]["state"].clone();
     let [legacy, note] = ["quoteUrl", "quote"].map(|name| peer.note("bo", "quoting", json!({name: original["id"]})));
     assert_eq!([state(&legacy), state(&note)], ["accepted", "pending"]);
     let id = peer.url("stamps/2");

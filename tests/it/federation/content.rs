@@ -41,7 +41,8 @@ fn check_words(peer: &Peer, ann: &App) {
     assert!(list(ann, "timelines/home")[0]["content"].to_string().contains("Busse"), "only Buße is rejected");
     let filter = json!({"title": "wasps", "context": ["home"], "keywords_attributes": [{"keyword": "wasp"}]});
     ann.call("POST", "/api/v2/filters", "", &filter);
-    let (long, warning) = ("hum ".repeat(2_000) + "angry wasp", "buzz ".repeat(98) + "angry wasp");
+    let long = "hum ".repeat(2_000) + "angry wasp";
+    let warning = "buzz ".repeat(98) + "angry wasp";
     for (words, more) in
         [(long.as_str(), json!({})), ("see", picture(peer, "an angry wasp")), ("hidden", json!({"summary": warning}))]
     {

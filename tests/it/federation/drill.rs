@@ -22,7 +22,8 @@ async fn a_drill_ends_only_after_confirmation_and_federates_only_at_the_pinned_u
 
     // The same data serves as a drill at another address.
     here.stop();
-    let (file, elsewhere) = (here.path("topology.toml"), format!("127.0.0.1:{}", here.ports.get(3)));
+    let file = here.path("topology.toml");
+    let elsewhere = format!("127.0.0.1:{}", here.ports.get(3));
     let original = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, original.replace(&here.gateway(), &elsewhere)).unwrap();
     gaggle(&here, "config set backup.drill true --offline --json").await.json();

@@ -22,7 +22,8 @@ fn act(user: &App, post: &Value, action: &str) {
 async fn users_of_two_sites_follow_reply_like_edit_and_delete() {
     let (here, there) = tokio::join!(site(""), site(""));
     block_in_place(|| {
-        let (ann, bob) = (user(&here, "ann"), user(&there, "bob"));
+        let ann = user(&here, "ann");
+        let bob = user(&there, "bob");
         let ann_there = follow(&bob, &handle(&ann));
         let post =
             send(&ann, "statuses", json!({"status": "Hello <b> #geese", "spoiler_text": "birds", "language": "en"}));
@@ -83,7 +84,9 @@ async fn users_of_two_sites_follow_reply_like_edit_and_delete() {
 async fn private_and_local_posts_reach_only_their_audience() {
     let (here, there) = tokio::join!(site(""), site(""));
     block_in_place(|| {
-        let (ann, bob, eve) = (user(&here, "ann"), user(&there, "bob"), user(&there, "eve"));
+        let ann = user(&here, "ann");
+        let bob = user(&there, "bob");
+        let eve = user(&there, "eve");
         ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"locked": true}));
         let ann_there = id_of(&bob, &handle(&ann));
         for asker in [&bob, &eve] {
@@ -124,7 +127,9 @@ async fn opening_a_profile_or_a_thread_fetches_what_was_never_delivered() {
     // This site serves documents only to signed requests.
     let (here, there) = tokio::join!(site("[people]\npublic = false\n"), site(""));
     block_in_place(|| {
-        let (ann, cat, bob) = (user(&here, "ann"), user(&here, "cat"), user(&there, "bob"));
+        let ann = user(&here, "ann");
+        let cat = user(&here, "cat");
+        let bob = user(&there, "bob");
         let root = send(&ann, "statuses", json!({"status": "root"}));
         let answer = send(&cat, "statuses", json!({"status": "answer", "in_reply_to_id": root["id"]}));
         send(&cat, "statuses", json!({"status": "another", "in_reply_to_id": root["id"]}));

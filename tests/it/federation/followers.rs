@@ -57,7 +57,8 @@ async fn only_a_whole_list_of_the_senders_server_ends_follows() {
     let (here, ann, peer) = start().await;
     let other = Peer::start(here.gateway()).await;
     block_in_place(|| {
-        let (cat, dan) = (user(&here, "cat"), user(&here, "dan"));
+        let cat = user(&here, "cat");
+        let dan = user(&here, "dan");
         let follows = |user: &App, id: &str| relationship(user, id)["following"].clone();
         let bob = peer.followed_by("bob", &ann);
         claim(&peer, "bob", &[], &page(&other, "foreign", &[], json!({})));

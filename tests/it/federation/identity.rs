@@ -12,7 +12,8 @@ use gaggle_testkit::processes::app::text;
 
 fn check_handles(peer: &Peer, vanity: &Peer, ann: &App) {
     peer.actor("ida", json!({"preferredUsername": "IdaEider"}));
-    let (on_server, canonical) = (peer.handle("idaeider"), vanity.handle("idaeider"));
+    let on_server = peer.handle("idaeider");
+    let canonical = vanity.handle("idaeider");
     [&on_server, &canonical].into_iter().for_each(|handle| peer.finger(handle, &canonical, "ida"));
     let template = peer.url(".well-known/webfinger?resource={uri}");
     vanity.serve(".well-known/host-meta", Served::Page(format!("<XRD><Link rel='lrdd' template='{template}'/></XRD>")));
@@ -28,7 +29,8 @@ fn check_handles(peer: &Peer, vanity: &Peer, ann: &App) {
 
 fn check_move(peer: &Peer, [ann, cat, kit]: [&App; 3]) {
     peer.actor("old", json!({}));
-    let (old, friends) = (peer.followed_by("old", ann), send(ann, "lists", json!({"title": "friends"})));
+    let old = peer.followed_by("old", ann);
+    let friends = send(ann, "lists", json!({"title": "friends"}));
     let members = format!("lists/{}/accounts", text(&friends["id"]));
     send(ann, &members, json!({"account_ids": [old]}));
     send(ann, &format!("accounts/{old}/follow"), json!({"reblogs": false, "notify": true}));
@@ -83,7 +85,9 @@ fn check_links(peer: &Peer, kit: &App) {
     assert_eq!(peer.fetch(&finger["links"][1]["href"])["preferredUsername"], "kit-._");
     assert!(text(&finger["links"][2]["template"]).ends_with("/authorize_interaction?uri={uri}"));
 
-    let (page, own, other) = (text(&finger["aliases"][0]), peer.url("blog"), peer.url("other"));
+    let page = text(&finger["aliases"][0]);
+    let own = peer.url("blog");
+    let other = peer.url("other");
     peer.serve(&own, Served::Page(format!("<a rel=me href={page}></a><link rel=me href={}>", peer.url("max"))));
     peer.serve(&other, Served::Page(format!("<a href={page}></a>")));
     let fields = [&own, &other].map(|url| json!({"name": "Site", "value": url}));
@@ -100,9 +104,10 @@ fn check_links(peer: &Peer, kit: &App) {
 }
 
 fn check_moderation(peer: &Peer, ann: &App, cat: &App) {
-    let ([rex, _], post) = (["rex", "staff"].map(|name| peer.actor(name, json!({}))), cat.post("a question"));
-    let (reply, unrelated) =
-        (peer.create("rex", "rude", json!({"inReplyTo": post["uri"]})), peer.note("rex", "elsewhere", json!({})));
+    let [rex, _] = ["rex", "staff"].map(|name| peer.actor(name, json!({})));
+    let post = cat.post("a question");
+    let reply = peer.create("rex", "rude", json!({"inReplyTo": post["uri"]}));
+    let unrelated = peer.note("rex", "elsewhere", json!({}));
     copy(ann, &unrelated);
     for note in [&unrelated, &reply] {
         peer.act("staff", "Flag", &json!([rex["id"], note["id"]]));
@@ -130,7 +135,8 @@ async fn accounts_keep_their_identity_across_handles_moves_and_deletions() {
     let peer = Peer::start(here.gateway()).await;
     let vanity = Peer::start(here.gateway()).await;
     block_in_place(|| {
-        let (ann, [cat, kit]) = (admin(&here, "ann"), ["cat", "kit-"].map(|name| user(&here, name)));
+        let ann = admin(&here, "ann");
+        let [cat, kit] = ["cat", "kit-"].map(|name| user(&here, name));
         check_return(&peer, &ann);
         check_handles(&peer, &vanity, &ann);
         check_move(&peer, [&ann, &cat, &kit]);

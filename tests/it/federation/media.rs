@@ -29,7 +29,8 @@ fn size(url: &Value) -> (u32, u32) {
 }
 
 fn check_headers(copy: &Value) {
-    let (url, local) = (&copy["url"], fetch(&copy["remote_url"], &[]));
+    let url = &copy["url"];
+    let local = fetch(&copy["remote_url"], &[]);
     let whole = fetch(url, &[]);
     for name in ["content-type", "cache-control", "content-security-policy", "x-content-type-options"] {
         assert_eq!(whole.headers()[name], local.headers()[name]);

@@ -46,8 +46,8 @@ fn check_scheduled(user: &App) {
 async fn an_account_moves_with_its_followers_and_lists() {
     let (here, there) = tokio::join!(site(""), site(""));
     block_in_place(|| {
-        let ([old, cat], [new, bob, _]) =
-            (["ann", "cat"].map(|name| user(&here, name)), ["anna", "bob", "cat"].map(|name| user(&there, name)));
+        let [old, cat] = ["ann", "cat"].map(|name| user(&here, name));
+        let [new, bob, _] = ["anna", "bob", "cat"].map(|name| user(&there, name));
         let old_there = follow(&bob, &handle(&old));
         send(&cat, &format!("accounts/{}/follow", old.id), json!({}));
         check_lists([&old, &new, &cat, &bob]);

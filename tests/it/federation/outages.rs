@@ -56,7 +56,8 @@ async fn every_post_arrives_once_and_in_order_after_the_peer_and_the_delivering_
     let ((mut here, address), mut there) = tokio::join!(three_hosts(), site(""));
     let posts = Vec::from_iter((0..30).map(|number| format!("post {number}")));
     let (ann, bob) = block_in_place(|| {
-        let (ann, bob) = (user_at(address, "ann"), user(&there, "bob"));
+        let ann = user_at(address, "ann");
+        let bob = user(&there, "bob");
         follow(&bob, &handle(&ann));
         follow(&ann, &handle(&bob));
         posts[..10].iter().for_each(|post| drop(ann.post(post)));

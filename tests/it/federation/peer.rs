@@ -117,8 +117,9 @@ async fn respond(
 impl Peer {
     pub(crate) async fn start(gateway: String) -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let (domain, state, mut server) =
-            (listener.local_addr().unwrap().to_string(), Arc::<Mutex<State>>::default(), JoinSet::new());
+        let domain = listener.local_addr().unwrap().to_string();
+        let state = Arc::<Mutex<State>>::default();
+        let mut server = JoinSet::new();
         let shared = Arc::clone(&state);
         let routes =
             axum::Router::new().fallback(move |method, uri, headers, body| respond(shared, method, uri, headers, body));
@@ -200,7 +201,9 @@ impl Peer {
 
     /// Serves a public post.
     pub(super) fn note(&self, name: &str, words: &str, more: Value) -> Value {
-        let (id, author, content) = (self.new_id(name), self.url(name), format!("<p>{words}</p>"));
+        let id = self.new_id(name);
+        let author = self.url(name);
+        let content = format!("<p>{words}</p>");
         self.put(with(
             json!({"id": id, "type": "Note", "attributedTo": author, "to": PUBLIC, "content": content}),
             more,
@@ -226,7 +229,8 @@ impl Peer {
     /// [`Self::deliver`], perhaps with a further signed header.
     pub(super) fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
         let activity = with(json!({"id": self.new_id(name), "actor": self.url(name), "to": PUBLIC}), activity);
-        let (inbox, body) = (format!("http://{}/inbox", self.site.gateways[0]), format!("{activity:#}"));
+        let inbox = format!("http://{}/inbox", self.site.gateways[0]);
+        let body = format!("{activity:#}");
         let now = jiff::Timestamp::now().as_second().unsigned_abs();
         let headers = sign_with(
             &KEY,

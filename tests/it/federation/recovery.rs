@@ -30,7 +30,8 @@ fn open(user: &App, status: &Value, part: &str) -> Vec<String> {
 }
 
 fn a_follow_counts_again_under_the_same_id(peer: &Peer, ann: &App) {
-    let (follow, bob) = (peer.act("bob", "Follow", &uri(ann)), id_of(ann, &peer.handle("bob")));
+    let follow = peer.act("bob", "Follow", &uri(ann));
+    let bob = id_of(ann, &peer.handle("bob"));
     peer.take("Accept");
     peer.act("bob", "Undo", &follow);
     peer.deliver("bob", follow.clone());
@@ -59,7 +60,8 @@ fn a_server_that_believes_in_a_follow_is_corrected(peer: &Peer, ann: &App) {
 }
 
 fn a_blocked_server_takes_things_back(peer: &Peer, ann: &App) {
-    let (bob, post) = (peer.followed_by("bob", ann), ann.post("liked"));
+    let bob = peer.followed_by("bob", ann);
+    let post = ann.post("liked");
     let toggles = [peer.act("bob", "Follow", &uri(ann)), peer.act("bob", "Like", &post["uri"])];
     let leaver = peer.actor("lee", json!({}));
     let notes = ["bob", "bob", "lee"].map(|name| peer.note(name, "before the block", json!({})));
@@ -139,7 +141,8 @@ fn a_forwarded_delete_is_final_only_with_410(peer: &Peer, ann: &App) {
 
 fn a_thread_is_whole_when_it_is_opened(peer: &Peer, ann: &App) {
     peer.actor("cy", json!({}));
-    let (bob, parent) = (peer.followed_by("bob", ann), peer.note("cy", "parent", json!({})));
+    let bob = peer.followed_by("bob", ann);
+    let parent = peer.note("cy", "parent", json!({}));
     peer.serve(&text(&parent["id"]), Served::Error(503));
     let reply = copy(ann, &peer.create("bob", "orphan", json!({"inReplyTo": parent["id"]})));
     assert!(!home(ann).contains(&"orphan".to_owned()), "it is a reply to somebody else");
@@ -188,7 +191,8 @@ async fn no_failed_fetch_is_final() {
 }
 
 fn an_account_is_hidden_while_its_server_suspends_it(peer: &Peer, ann: &App) {
-    let (bob, status) = (peer.followed_by("bob", ann), copy(ann, &peer.create("bob", "spam", json!({}))));
+    let bob = peer.followed_by("bob", ann);
+    let status = copy(ann, &peer.create("bob", "spam", json!({})));
     for sign in ["update", "post"] {
         peer.act("bob", "Update", &peer.actor("bob", json!({"suspended": true})));
         peer.create("bob", "more spam", json!({}));

@@ -15,7 +15,8 @@ const RETRY: &str = "/api/gaggle/admin/federation/retry";
 /// A site whose admin is Ann, and Bob's server.
 pub(super) async fn start() -> (Single, App, Peer) {
     let here = site("").await;
-    let (peer, ann) = (Peer::start(here.gateway()).await, block_in_place(|| admin(&here, "ann")));
+    let peer = Peer::start(here.gateway()).await;
+    let ann = block_in_place(|| admin(&here, "ann"));
     peer.actor("bob", json!({}));
     (here, ann, peer)
 }
@@ -45,8 +46,8 @@ async fn federation(here: &Single, arguments: &[&str]) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_queue_that_is_retried_sends_only_what_still_holds() {
     let (here, ann, peer) = start().await;
-    let (servers, bob) =
-        (json!({"servers": [format!("http://{}", peer.domain)]}), block_in_place(|| id_of(&ann, &peer.handle("bob"))));
+    let servers = json!({"servers": [format!("http://{}", peer.domain)]});
+    let bob = block_in_place(|| id_of(&ann, &peer.handle("bob")));
     let act = |verb: &str| send(&ann, &format!("accounts/{bob}/{verb}"), json!({}));
     let refused = |status, verb: &str| {
         until_failing_is(json!(false), &ann);

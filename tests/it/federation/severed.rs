@@ -13,8 +13,9 @@ use gaggle_testkit::processes::App;
 async fn a_user_learns_which_follows_the_sites_block_has_cut_and_still_exports_them() {
     let (here, there) = tokio::join!(site(""), site(""));
     block_in_place(|| {
-        let (moe, ann, [bob, cat]) =
-            (admin(&here, "moe"), user(&here, "ann"), ["bob", "cat"].map(|name| user(&there, name)));
+        let moe = admin(&here, "moe");
+        let ann = user(&here, "ann");
+        let [bob, cat] = ["bob", "cat"].map(|name| user(&there, name));
         let [bob_here, _] = [&bob, &cat].map(|other| follow(&ann, &handle(other)));
         follow(&bob, &handle(&ann));
         let rule = json!({"domain": there.gateway(), "severity": "suspend", "public_comment": "Spam", "private_comment": "secret"});

@@ -137,7 +137,8 @@ impl Site {
     }
 
     async fn check_damage(&self, post: &Posted) {
-        let (client, key) = (self.garage.client(), self.object(post).await);
+        let client = self.garage.client();
+        let key = self.object(post).await;
         let mut flipped = post.content.clone();
         flipped[100] ^= 1;
         client.put(&key, flipped.into()).await.unwrap();
@@ -159,7 +160,8 @@ impl Site {
 
     /// Makes a file's object older than the grace period.
     async fn age(&self, post: &Posted) {
-        let (client, key) = (self.garage.client(), self.object(post).await);
+        let client = self.garage.client();
+        let key = self.object(post).await;
         // Hosts delete the older of two objects, and replace a missing one from their caches.
         self.uncache(post);
         client.delete(&key).await.unwrap();

@@ -94,9 +94,12 @@ pub(super) async fn gauge(cluster: &Cluster, host: usize, name: &str) -> Option<
 
 /// Posts pictures while a host is killed. Returns them.
 async fn post_through_a_kill(cluster: &mut Cluster, app: &App) -> Vec<Posted> {
-    let (count, is_done) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+    let count = Arc::new(AtomicUsize::new(0));
+    let is_done = Arc::new(AtomicBool::new(false));
     let post_all = {
-        let (app, count, is_done) = (app.clone(), Arc::clone(&count), Arc::clone(&is_done));
+        let app = app.clone();
+        let count = Arc::clone(&count);
+        let is_done = Arc::clone(&is_done);
         move || {
             let posts = (1..).take_while(|_| !is_done.load(Relaxed)).map(|number| Posted::new(&app, number));
             posts.inspect(|_| _ = count.fetch_add(1, Relaxed)).collect::<Vec<_>>()

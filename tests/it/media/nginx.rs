@@ -72,7 +72,8 @@ async fn the_nginx_recipe_passes_uploads_and_streams() {
     let Some(program) = ["nginx", "/usr/sbin/nginx"].into_iter().find(is_installed) else {
         return skip("nginx is not installed");
     };
-    let ((site, anonymous), ports) = (start().await, Ports::reserve());
+    let (site, anonymous) = start().await;
+    let ports = Ports::reserve();
     let folder = site.path("");
     let root = https::self_signed(&folder, NAME);
     std::fs::write(site.path("nginx.conf"), configuration(&anonymous.gateways[0], &ports)).unwrap();

@@ -26,7 +26,8 @@ impl Machine {
     /// Creates a cluster with more settings.
     pub(super) async fn found_with(&self, ports: &Ports, settings: &str) {
         self.found(ports).await;
-        let (path, more) = (self.path("topology.toml"), format!("{OPEN}{settings}\n[web]"));
+        let path = self.path("topology.toml");
+        let more = format!("{OPEN}{settings}\n[web]");
         fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &more, 1)).unwrap();
     }
 
@@ -97,7 +98,8 @@ pub(super) fn picture(app: &App, post: &str) -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
-    let (ports, [a, new, partial]) = (Ports::reserve(), [1, 1, 1].map(Machine::new));
+    let ports = Ports::reserve();
+    let [a, new, partial] = [1, 1, 1].map(Machine::new);
     let [to, key, wrong] = ["to", "key", "wrong"].map(|name| format!("{}/{name}", a.home.path().display()));
     let root = Path::new(&to);
     let recipient = new_key(&key);
@@ -106,8 +108,10 @@ async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
     let up = a.up();
     a.wait_for("events", "saved and verified the backup 1-").await;
     let ann = register(&ports, "ann");
-    let (kept, deleted) = (post_picture(&ann, 50), post_picture(&ann, 60));
-    let (bytes, both) = (picture(&ann, &kept), a.gaggle("backup now").await.json());
+    let kept = post_picture(&ann, 50);
+    let deleted = post_picture(&ann, 60);
+    let bytes = picture(&ann, &kept);
+    let both = a.gaggle("backup now").await.json();
     let media = || files(&root.join("media"), "");
     assert_eq!(both["new_media_files"], media().len());
 
@@ -125,7 +129,8 @@ async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
     }
     drop(up);
 
-    let (from, old) = (format!("{to} --identity {key}"), files(root, ""));
+    let from = format!("{to} --identity {key}");
+    let old = files(root, "");
     new.cannot_restore(&ports, &to, 2, "a key is needed").await;
     new.cannot_restore(&ports, &format!("{to} --identity {wrong}"), 2, "wrong key").await;
     new.cannot_restore(&ports, &format!("{from} other"), 2, "has no backup of other").await;
@@ -154,8 +159,10 @@ async fn an_encrypted_folder_is_pruned_repaired_and_restored_only_whole() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn the_surviving_host_backs_up_and_raises_alarms_while_it_cannot() {
-    let (ports, [a, b]) = (Ports::reserve(), [1, 2].map(Machine::new));
-    let (to, aside) = (a.home.path().join("to"), a.home.path().join("aside"));
+    let ports = Ports::reserve();
+    let [a, b] = [1, 2].map(Machine::new);
+    let to = a.home.path().join("to");
+    let aside = a.home.path().join("aside");
     a.found_with(&ports, &format!("[backup]\nto = '{}'\nkeep = 1", to.display())).await;
     let up_a = a.up();
     a.wait_for("events", "saved and verified").await;
@@ -201,7 +208,8 @@ async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() 
     let gaggle = async |site: &Site, id, words: &str| {
         site.gaggle(id, &words.split(' ').chain(["--json"]).collect::<Vec<_>>()).await
     };
-    let (to, aside) = (site.path("to"), site.path("aside"));
+    let to = site.path("to");
+    let aside = site.path("aside");
     site.start(&["A1", "B1"]).await;
     site.wait("A1", "both hosts", |status| status["alarms"] == json!([])).await;
     gaggle(&site, "B1", "login ann").await.json();
@@ -229,7 +237,8 @@ async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() 
     })
     .await;
     ["A1", "B1"].into_iter().for_each(|id| site.kill(id));
-    let (ports, new) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let new = Machine::new(1);
     new.restore(&ports, &format!("{} --url http://localhost:{}", to.display(), ports.get(8))).await.json();
     let _up = new.up();
     assert_eq!(new.gaggle("export").await.out.matches(r#""text":"#).count(), 10);
@@ -239,13 +248,16 @@ async fn the_backup_of_a_host_that_has_not_caught_up_never_counts_for_the_day() 
 #[ignore = "needs Garage"]
 async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
-    let (ports, [a, new], url) = (Ports::reserve(), [1, 1].map(Machine::new), garage.url());
+    let ports = Ports::reserve();
+    let [a, new] = [1, 1].map(Machine::new);
+    let url = garage.url();
     let file = format!("{}/s3.env", a.home.path().display());
     fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
     let access = format!("s3_credentials = '{file}'");
     a.found_with(&ports, &format!("[backup]\nto = '{url}'\nkeep = 1\n{access}\n[media]\ns3 = '{url}/live'\n{access}"))
         .await;
-    let (up, site) = (a.up(), format!("http://127.0.0.1:{}", ports.get(8)));
+    let up = a.up();
+    let site = format!("http://127.0.0.1:{}", ports.get(8));
     a.gaggle(&format!("config set web.url {site} --yes")).await.json();
     a.wait_for("backup list", "series").await;
     let ann = register(&ports, "ann");
@@ -283,7 +295,9 @@ async fn media_in_a_bucket_are_backed_up_and_restored_under_a_new_prefix() {
 #[ignore = "needs Garage"]
 async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original() {
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
-    let (ports, [a, copy], client) = (Ports::reserve(), [1, 2].map(Machine::new), garage.client());
+    let ports = Ports::reserve();
+    let [a, copy] = [1, 2].map(Machine::new);
+    let client = garage.client();
     let file = format!("{}/s3.env", a.home.path().display());
     fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
     a.found_with(&ports, "").await;
@@ -327,7 +341,8 @@ async fn a_copy_from_a_single_file_deletes_nothing_in_the_bucket_of_the_original
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn a_typed_keep_prunes_only_after_it_is_confirmed() {
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found_with(&ports, "[backup]\nto = 'to'\nkeep = 3").await;
     let _up = a.up();
     a.wait_for("events", "saved and verified").await;
@@ -346,14 +361,18 @@ async fn a_typed_keep_prunes_only_after_it_is_confirmed() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: waits for timers"]
 async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose() {
-    let (ports, [a, drill, flagged, real]) = (Ports::reserve(), [1, 1, 1, 1].map(Machine::new));
-    let (to, smtp) = (a.home.path().join("to"), TcpListener::bind("127.0.0.1:0").unwrap());
+    let ports = Ports::reserve();
+    let [a, drill, flagged, real] = [1, 1, 1, 1].map(Machine::new);
+    let to = a.home.path().join("to");
+    let smtp = TcpListener::bind("127.0.0.1:0").unwrap();
     let mail = format!("[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://{}'", smtp.local_addr().unwrap());
     a.found_with(&ports, &format!("{mail}\n[backup]\nto = '{}'", to.display())).await;
     let up = a.up();
     a.wait_for("events", "saved and verified").await;
     drop(up);
-    let (from, stored, gateway) = (to.display().to_string(), files(&to, ""), format!("127.0.0.1:{}", ports.get(8)));
+    let from = to.display().to_string();
+    let stored = files(&to, "");
+    let gateway = format!("127.0.0.1:{}", ports.get(8));
     let has_mail = || {
         let instance = App::at(vec![gateway.clone()], "").get("/api/v2/instance");
         instance.to_string().contains(r#""email_enabled":true"#)
@@ -375,11 +394,14 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restore_keeps_the_failover_command_unless_it_gets_a_url() {
-    let (ports, a, floating) = (Ports::reserve(), Machine::new(1), "203.0.113.9");
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
+    let floating = "203.0.113.9";
     let addresses = format!("--address 127.0.0.1 --port {} --http 127.0.0.1:{}", ports.get(1), ports.get(8));
     let site = "--url https://club.example --behind-proxy";
     a.gaggle(&format!("init club {site} {addresses}")).await.json();
-    let (path, to) = (a.path("topology.toml"), a.home.path().join("to").display().to_string());
+    let path = a.path("topology.toml");
+    let to = a.home.path().join("to").display().to_string();
     let web = format!("[web]\nfloating_address = '{floating}'");
     fs::write(&path, fs::read_to_string(&path).unwrap().replacen("[web]", &web, 1)).unwrap();
     a.gaggle("config set failover.command true --offline").await.json();
@@ -399,7 +421,8 @@ async fn a_restore_keeps_the_failover_command_unless_it_gets_a_url() {
 /// The recorded cluster had a hand-written topology.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recorded_destination_is_restored_under_another_url() {
-    let (ports, new) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let new = Machine::new(1);
     for (key, hex) in include_str!("../../formats/destination-1.txt").lines().filter_map(|line| line.split_once(' ')) {
         let path = new.home.path().join("from").join(key);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -419,7 +442,8 @@ async fn a_recorded_destination_is_restored_under_another_url() {
 async fn a_streamed_object_appears_whole_or_not_at_all() {
     const PART: usize = 5 << 20;
     let Some(garage) = Garage::start().await else { return skip("garage is not installed") };
-    let (file, url) = (tempfile::NamedTempFile::new().unwrap(), garage.url());
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let url = garage.url();
     fs::write(&file, garage.variables().map(|(name, value)| format!("{name}={value}\n")).concat()).unwrap();
     let (endpoint, name) = url.rsplit_once('/').unwrap();
     let config = gaggle_base::topology::BucketConfig {
@@ -432,7 +456,9 @@ async fn a_streamed_object_appears_whole_or_not_at_all() {
     };
     let objects = gaggle_node::files::Objects::open(&config, "/".as_ref()).unwrap();
     for (size, is_finished) in [(0, true), (PART, true), (PART + 1, true), (2 * PART, true), (PART + 2, false)] {
-        let (key, bytes, mut stored) = (size.to_string(), Vec::from_iter((0..251).cycle().take(size)), Vec::new());
+        let key = size.to_string();
+        let bytes = Vec::from_iter((0..251).cycle().take(size));
+        let mut stored = Vec::new();
         let mut upload = objects.create(&key, 0);
         std::io::copy(&mut &bytes[..], &mut upload).unwrap();
         is_finished.then_some(upload).into_iter().for_each(|upload| upload.finish().unwrap());

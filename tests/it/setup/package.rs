@@ -48,7 +48,8 @@ impl Machine {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_journal_gets_the_priorities_of_the_childrens_lines() {
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     let path = a.home.path().join("up.log");
     let journal = File::create(&path).and_then(|file| file.metadata()).unwrap();
@@ -68,7 +69,8 @@ async fn the_journal_gets_the_priorities_of_the_childrens_lines() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn status_says_why_the_service_does_not_start_until_it_has() {
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     let taken = TcpListener::bind(("127.0.0.1", ports.get(8))).unwrap();
     assert_fails(&a.gaggle("up").await, 1, "in use by another program");
@@ -91,7 +93,8 @@ async fn behind_nat_a_machine_serves_without_a_route_to_its_own_address() {
         "$0" init club --url http://localhost:6080 --address 192.0.2.1 --listen 0.0.0.0
         "$0" up &
         until curl --silent --fail --noproxy '*' http://localhost:6080/readyz && "$0" status; do sleep 0.2; done"#;
-    let (home, mut command) = (tempfile::tempdir().unwrap(), Command::new("unshare"));
+    let home = tempfile::tempdir().unwrap();
+    let mut command = Command::new("unshare");
     command.args(["--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc", "sh", "-ec", script, binary()]);
     command.env("GAGGLE_HOME", home.path()).env("GAGGLE_TOPOLOGY", home.path().join("topology.toml"));
     let ended = run(&mut command, "").await;
@@ -104,7 +107,8 @@ async fn a_backup_from_a_shell_does_not_hide_that_the_services_cannot_make_one()
     if !has_namespaces().await {
         return skip("this machine allows no namespaces");
     }
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     drop(a.up());
     ports.wait_until_free();
@@ -145,7 +149,8 @@ async fn the_package_installs_although_it_cannot_change_the_backup_folder() {
 #[ignore = "needs dpkg-deb"]
 async fn a_release_has_compose_files_that_need_no_source() {
     let folder = tempfile::tempdir().unwrap();
-    let (cargo, root) = (folder.path().join("cargo"), folder.path().display());
+    let cargo = folder.path().join("cargo");
+    let root = folder.path().display();
     let built = format!("{root}/$(uname -m)-unknown-linux-gnu/dist");
     fs::write(&cargo, format!("#!/bin/sh\nmkdir -p {built}; echo 'int main() {{}}' | cc -x c -o {built}/gaggle -"))
         .unwrap();

@@ -12,7 +12,8 @@ use gaggle_testkit::processes::site::eventually;
 
 /// Serves a mock until the tasks are dropped, and returns its URL.
 async fn serve(router: axum::Router) -> (String, JoinSet<std::io::Result<()>>) {
-    let (listener, mut tasks) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), JoinSet::new());
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut tasks = JoinSet::new();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tasks.spawn(axum::serve(listener, router).into_future());
     (url, tasks)
@@ -32,7 +33,8 @@ async fn a_failing_alert_channel_is_an_alarm_until_a_message_arrives() {
         let is_it = |message: &String| parts.iter().all(|part| message.contains(part));
         eventually(parts[1], async || received.lock().unwrap().iter().any(is_it).then_some(()).ok_or(())).await;
     };
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     let _up = a.up();
     assert_fails(&a.gaggle("alerts test").await, 1, "no channel");
@@ -55,7 +57,8 @@ async fn a_failing_alert_channel_is_an_alarm_until_a_message_arrives() {
 #[ignore = "slow: waits for timers"]
 async fn backup_credentials_are_tried_and_their_correction_starts_a_backup() {
     let (url, server) = serve(s3::bucket(4)).await;
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     let _up = a.up();
     for key in ["wrong", "right"] {

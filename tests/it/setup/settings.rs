@@ -46,7 +46,8 @@ impl Machine {
         let ann = Client::connect(options.identity(Identity::generate().unwrap())).await.unwrap();
         ann.write(Operation::register_with("ann".parse().unwrap(), Some(invite.parse().unwrap()))).await.unwrap();
         let stop = Arc::new(AtomicBool::new(false));
-        let (gateway, stopped) = (format!("{}:{}", self.address, ports.get(8)), Arc::clone(&stop));
+        let gateway = format!("{}:{}", self.address, ports.get(8));
+        let stopped = Arc::clone(&stop);
         let requests = tokio::task::spawn_blocking(move || keep_requesting(&gateway, &stopped));
         let set = async {
             let _stop = Stop(Arc::clone(&stop));
@@ -62,8 +63,10 @@ impl Machine {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs Garage"]
 async fn settings_reach_machines_that_are_down_new_or_restored() {
-    let (ports, [a, b, c, new_a]) = (Ports::reserve(), [1, 2, 3, 4].map(Machine::new));
-    let (invite, garage) = (text(&a.found(&ports).await["invite"]), Garage::start().await);
+    let ports = Ports::reserve();
+    let [a, b, c, new_a] = [1, 2, 3, 4].map(Machine::new);
+    let invite = text(&a.found(&ports).await["invite"]);
+    let garage = Garage::start().await;
     let up_a = a.up();
     b.join(&a.token("").await).await.json();
     fs::write(a.path("smtp"), "sesame\n").unwrap();
@@ -121,7 +124,8 @@ async fn settings_reach_machines_that_are_down_new_or_restored() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: a long series of faults"]
 async fn a_host_moves_with_its_data_while_it_runs_or_is_down() {
-    let (ports, [a, b]) = (Ports::reserve(), [1, 2].map(Machine::new));
+    let ports = Ports::reserve();
+    let [a, b] = [1, 2].map(Machine::new);
     let invite = text(&a.found(&ports).await["invite"]);
     assert_eq!(a.gaggle("host set-address a 127.0.0.5 --timeout 1").await.json()["replicated"], false);
     let _up_a = a.up();
@@ -180,7 +184,8 @@ async fn hand_written_files_that_differ_raise_an_alarm_until_the_cluster_has_the
 
 #[tokio::test]
 async fn a_mistyped_backup_key_is_rejected_and_keeping_fewer_of_no_backups_needs_no_confirmation() {
-    let (ports, a) = (Ports::reserve(), Machine::new(1));
+    let ports = Ports::reserve();
+    let a = Machine::new(1);
     a.found(&ports).await;
     let mistyped = format!("config set backup.encrypt_to age1{} --offline", "q".repeat(58));
     assert_fails(&a.gaggle(&mistyped).await, 2, "not a valid age public key");
@@ -192,7 +197,8 @@ async fn a_mistyped_backup_key_is_rejected_and_keeping_fewer_of_no_backups_needs
 #[ignore = "slow: a long series of faults"]
 async fn a_host_boots_after_another_machine_unsets_a_value_that_its_file_needs() {
     let mut site = Site::new(&[("A1", None), ("B1", None)], "");
-    let (a, b) = (site.path("a/site.toml"), site.path("b/site.toml"));
+    let a = site.path("a/site.toml");
+    let b = site.path("b/site.toml");
     site.start(&["A1", "B1"]).await;
     // Each machine has its own copy of the settings.
     site.kill("B1");

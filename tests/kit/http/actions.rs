@@ -30,7 +30,8 @@ pub fn each(list: &Value, pointer: &str) -> Vec<String> {
 /// The events of a stream with their cursors: kind, payload and id.
 pub fn events(user: &App, headers: &[(&str, &str)]) -> impl Iterator<Item = [String; 3]> + use<> {
     let headers = [headers, &[("accept", "text/event-stream")]].concat();
-    let (mut event, mut keep_alives) = (<[String; 3]>::default(), 0);
+    let mut event = <[String; 3]>::default();
+    let mut keep_alives = 0;
     user.stream(&user.gateways[0], "user", &headers).unwrap().map(Result::unwrap).filter_map(move |line| {
         keep_alives += usize::from(line.starts_with(':'));
         assert!(keep_alives < 5, "an event is missing");

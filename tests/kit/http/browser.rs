@@ -70,7 +70,8 @@ impl Browser {
     }
 
     pub fn sign_up(&mut self, name: &str, mut more: Value) -> Reply {
-        (more["username"], more["password"]) = (name.into(), PASSWORD.into());
+        more["username"] = name.into();
+        more["password"] = PASSWORD.into();
         self.post("/signup", more)
     }
 

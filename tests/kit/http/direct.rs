@@ -48,7 +48,8 @@ fn send(request: Request<SendBody>, next: MiddlewareNext) -> Result<Response<ure
     let address = request.uri().authority().unwrap().to_string();
     let found = ROUTERS.lock().unwrap().get(&address).cloned();
     let Some((runtime, router)) = found else { return next.handle(request) };
-    let ((mut parts, body), mut bytes) = (request.into_parts(), Vec::new());
+    let (mut parts, body) = request.into_parts();
+    let mut bytes = Vec::new();
     body.into_reader().read_to_end(&mut bytes)?;
     parts.uri = parts.uri.path_and_query().unwrap().as_str().parse().unwrap();
     parts.headers.entry(header::HOST).or_insert(address.parse().unwrap());

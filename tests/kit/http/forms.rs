@@ -108,7 +108,8 @@ pub fn with_scopes(user: &App, scopes: &str) -> App {
 /// Waits until a new cluster has raised its version, which it does in one step.
 pub fn wait_for_current_version(anonymous: &App) {
     anonymous.get("/api/v2/instance");
-    let (app, deadline) = (register_app(anonymous, "urn:x", "read"), Instant::now() + PATIENCE);
+    let app = register_app(anonymous, "urn:x", "read");
+    let deadline = Instant::now() + PATIENCE;
     // Before version 6, an app's token holds its secret.
     let token = || send(anonymous, "POST", "/oauth/token", &[], format!("{app}&grant_type=client_credentials"));
     while text(&token().json["access_token"]).contains(app.rsplit('=').next().unwrap()) {

@@ -44,7 +44,8 @@ pub struct PushService {
 impl PushService {
     pub async fn start() -> Self {
         let listener = tokio::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let (addr, received) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(Vec::new())));
+        let addr = listener.local_addr().unwrap();
+        let received = Arc::new(Mutex::new(Vec::new()));
         let log = Arc::clone(&received);
         let receive = move |uri: Uri, headers: HeaderMap, _: axum::body::Bytes| {
             let mut log = log.lock().unwrap();

@@ -18,7 +18,8 @@ pub struct Mailbox {
 
 impl Mailbox {
     pub fn start() -> Self {
-        let (listener, messages) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::<Messages>::default());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let messages = Arc::<Messages>::default();
         let mailbox = Self { port: listener.local_addr().unwrap().port(), messages: Arc::clone(&messages) };
         let accept = move || listener.incoming().flatten().for_each(|stream| drop(serve(&stream, &messages)));
         thread::Builder::new().spawn(accept).unwrap();
@@ -46,7 +47,8 @@ impl Mailbox {
 }
 
 fn serve(mut stream: &TcpStream, messages: &Messages) -> io::Result<()> {
-    let (mut lines, mut to) = (BufReader::new(stream).lines().map_while(Result::ok), None);
+    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    let mut to = None;
     stream.write_all(b"220 localhost\r\n")?;
     while let Some(line) = lines.next() {
         match line.split(' ').next().unwrap_or_default() {

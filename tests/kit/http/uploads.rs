@@ -33,7 +33,8 @@ pub fn upload(app: &App, file: &[u8]) -> Value {
     let (status, mut media) = send_form(app, "POST", "/api/v2/media", &[("file", file)], &[]);
     assert_eq!(status, if media["type"] == "image" { 200 } else { 202 }, "{media}");
     assert_eq!(media["url"].is_null(), status == 202, "{media}");
-    let (path, deadline) = (format!("/api/v1/media/{}", text(&media["id"])), Instant::now() + PATIENCE);
+    let path = format!("/api/v1/media/{}", text(&media["id"]));
+    let deadline = Instant::now() + PATIENCE;
     while media["url"].is_null() {
         thread::sleep(LOOK);
         let (status, now) = app.ask("GET", &path, "");

@@ -91,7 +91,8 @@ impl Cluster {
 
     /// As `prepare`, with an address for each host.
     pub fn prepare_at(how: Ups, addresses: [Ipv4Addr; 3]) -> Self {
-        let (ports, folder) = (Ports::reserve(), TempDir::with_prefix("gaggle-it-").unwrap());
+        let ports = Ports::reserve();
+        let folder = TempDir::with_prefix("gaggle-it-").unwrap();
         let cluster =
             Self { ups: BTreeMap::new(), folder, ports, how, is_small: false, addresses, wrappers: BTreeMap::new() };
         std::fs::write(cluster.topology(), cluster.lenss()).unwrap();

@@ -43,15 +43,19 @@ impl Garage {
     /// `None` if `garage` is not on the PATH.
     pub async fn start() -> Option<Self> {
         Command::new("garage").arg("--version").output().await.ok()?;
-        let (folder, ports) = (TempDir::with_prefix("gaggle-garage-").unwrap(), Ports::reserve());
-        let (s3, rpc, rpc_secret) = (ports.get(1), ports.get(2), random_hex());
+        let folder = TempDir::with_prefix("gaggle-garage-").unwrap();
+        let ports = Ports::reserve();
+        let s3 = ports.get(1);
+        let rpc = ports.get(2);
+        let rpc_secret = random_hex();
         let config = format!(
             "metadata_dir = 'meta'\ndata_dir = 'data'\ndb_engine = 'sqlite'\nreplication_factor = 1\n\
              rpc_bind_addr = '127.0.0.1:{rpc}'\nrpc_public_addr = '127.0.0.1:{rpc}'\nrpc_secret = '{rpc_secret}'\n\
              [s3_api]\ns3_region = '{REGION}'\napi_bind_addr = '127.0.0.1:{s3}'\n"
         );
         fs::write(folder.path().join("garage.toml"), config).unwrap();
-        let (key, secret) = (format!("GK{}", &random_hex()[..24]), random_hex());
+        let key = format!("GK{}", &random_hex()[..24]);
+        let secret = random_hex();
         let mut garage = Self { server: None, folder, ports, key, secret };
         garage.start_again().await;
         let node = garage.run(&["node", "id", "--quiet"]).await;

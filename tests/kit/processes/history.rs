@@ -121,14 +121,16 @@ mod tests {
 
     fn record(author: &str, id: &str, outcome: Outcome) -> Record {
         let now = Instant::now();
-        let (author, text) = (author.to_owned(), format!("says {id}"));
+        let author = author.to_owned();
+        let text = format!("says {id}");
         Record { author, id: id.parse().unwrap(), text, called: now, answered: now, outcome, is_after_gap: false }
     }
 
     fn shown(author: &str, id: &str) -> ShownPost {
         let origin = Origin { host: "h".parse().unwrap(), incarnation: 1 };
         let timestamp = Timestamp { hlc: Hlc(1), origin };
-        let (id, text) = (id.parse().unwrap(), format!("says {id}"));
+        let text = format!("says {id}");
+        let id = id.parse().unwrap();
         ShownPost {
             id,
             author: author.to_owned(),
@@ -142,7 +144,8 @@ mod tests {
 
     fn acknowledged() -> Outcome {
         let origin = Origin { host: "h".parse().unwrap(), incarnation: 1 };
-        let (entry, name) = (EntryId { origin, seq: Seq(1) }, "ann".to_owned());
+        let entry = EntryId { origin, seq: Seq(1) };
+        let name = "ann".to_owned();
         let accepted = Accepted { entry, hlc: Hlc(1), user: UserId([0; 16]), name };
         Outcome::Acknowledged(Box::new(Written { accepted, copies: 2, ack: AckLevel::Peer, host: origin.host }))
     }

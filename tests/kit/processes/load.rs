@@ -45,7 +45,9 @@ pub struct Posting {
 impl Posting {
     /// Starts a posting task for each user.
     pub fn start(users: Vec<User>) -> Self {
-        let (stop, posted, mut tasks) = (CancellationToken::new(), Arc::new(AtomicUsize::new(0)), JoinSet::new());
+        let stop = CancellationToken::new();
+        let posted = Arc::new(AtomicUsize::new(0));
+        let mut tasks = JoinSet::new();
         for person in users {
             tasks.spawn(post_until(person, stop.clone(), Arc::clone(&posted)));
         }
@@ -54,7 +56,8 @@ impl Posting {
 
     /// Waits until `more` further posts have received a response.
     pub async fn wait_for_posts(&self, more: usize) {
-        let (wanted, deadline) = (self.posted.load(Ordering::Relaxed) + more, Instant::now() + PATIENCE);
+        let wanted = self.posted.load(Ordering::Relaxed) + more;
+        let deadline = Instant::now() + PATIENCE;
         while self.posted.load(Ordering::Relaxed) < wanted {
             assert!(Instant::now() < deadline, "posts get no responses");
             sleep(LOOK).await;
@@ -64,7 +67,8 @@ impl Posting {
     /// Stops posting, and asserts that no user saw an error.
     pub async fn stop(mut self) -> (History, Vec<User>) {
         self.stop.cancel();
-        let (mut history, mut users) = (History::default(), Vec::new());
+        let mut history = History::default();
+        let mut users = Vec::new();
         while let Some(joined) = self.tasks.join_next().await {
             let (person, records) = joined.unwrap();
             users.push(person);
@@ -149,7 +153,8 @@ pub async fn wait_shown(history: &History, host: &str, read: impl AsyncFn() -> V
 
 async fn post_until(person: User, stop: CancellationToken, posted: Arc<AtomicUsize>) -> (User, Vec<Record>) {
     let mut records: Vec<Record> = Vec::new();
-    let (mut notices, mut is_missing) = (person.client.notices(), false);
+    let mut notices = person.client.notices();
+    let mut is_missing = false;
     while !stop.is_cancelled() {
         let mut record = post(&person, format!("{} says {}", person.name, records.len())).await;
         // A notice that arrives with one post's response may affect the next post too.
@@ -170,7 +175,8 @@ async fn post_until(person: User, stop: CancellationToken, posted: Arc<AtomicUsi
 
 /// Makes a post, and returns its record for the history.
 pub async fn post(person: &User, text: String) -> Record {
-    let (id, called) = (new_request_id(), Instant::now());
+    let id = new_request_id();
+    let called = Instant::now();
     let outcome = match person.post(id.clone(), &text).await {
         Ok(written) => Outcome::Acknowledged(Box::new(written)),
         Err(error) => Outcome::Error(error.to_string()),

@@ -28,7 +28,8 @@ impl Pebble {
     /// Starts a server that sends its challenges to `target`, and issues certificates for `lifetime` seconds. `None` if
     /// this machine has no Pebble.
     pub async fn start(target: Ipv4Addr, lifetime: u64) -> Option<Self> {
-        let (folder, ports) = (TempDir::with_prefix("gaggle-pebble-").unwrap(), Ports::reserve());
+        let folder = TempDir::with_prefix("gaggle-pebble-").unwrap();
+        let ports = Ports::reserve();
         let addr = |number| SocketAddr::from((Ipv4Addr::LOCALHOST, ports.get(number)));
         let own = self_signed(folder.path(), "127.0.0.1");
         let config = json!({"pebble": {
@@ -65,7 +66,9 @@ impl Pebble {
 
     /// The `[acme]` table of a topology that uses this server.
     pub fn table(&self) -> String {
-        let (port, ca, http) = (self.ports.get(1), self.path("c.pem"), self.http_port());
+        let port = self.ports.get(1);
+        let ca = self.path("c.pem");
+        let http = self.http_port();
         format!(
             "[acme]\ndirectory = \"https://127.0.0.1:{port}/dir\"\nca = {ca:?}\nhttp = {http}\ncontact = \"ops@gaggle.test\"\n"
         )

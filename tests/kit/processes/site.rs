@@ -51,7 +51,8 @@ fn host_of(id: &str) -> String {
 impl Site {
     /// Prepares up to seven processes. `more` continues the `[web]` table of the topology.
     pub fn new(processes: &[Process], more: &str) -> Self {
-        let (folder, ports) = (TempDir::with_prefix("gaggle-site-").unwrap(), Ports::reserve());
+        let folder = TempDir::with_prefix("gaggle-site-").unwrap();
+        let ports = Ports::reserve();
         let site = Self { running: BTreeMap::new(), processes: processes.to_vec(), folder, ports };
         site.configure(more);
         site

@@ -18,7 +18,8 @@ impl SlowDisk {
 
     /// The environment of a process that uses this disk, each as `NAME=VALUE`.
     pub fn variables(&self) -> Vec<String> {
-        let (library, folder) = (self.preload.library(), self.preload.folder().display());
+        let library = self.preload.library();
+        let folder = self.preload.folder().display();
         vec![
             format!("LD_PRELOAD={}", library.display()),
             format!("SLOW_DISK_FILE={folder}/delay"),

@@ -138,7 +138,8 @@ impl Watcher {
     /// Collects posts until all of `awaited` have arrived and the feed is silent. Panics on a missing or duplicate
     /// post.
     pub async fn take(&mut self, awaited: &BTreeSet<RequestId>) -> Vec<ShownPost> {
-        let (mut posts, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut posts = Vec::new();
+        let mut seen = BTreeSet::new();
         loop {
             let is_complete = seen.len() >= awaited.len() && awaited.is_subset(&seen);
             let Ok(post) = timeout(if is_complete { SILENCE } else { PATIENCE }, self.shown.recv()).await else {

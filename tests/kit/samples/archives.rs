@@ -74,7 +74,8 @@ pub fn mastodon() -> Files {
 /// A thread of two tweets within one second, the newest first, and a retweet.
 pub fn twitter() -> Files {
     let tweet = |id: &str, text: &str, mut more: Value| {
-        (more["id_str"], more["full_text"]) = (id.into(), text.into());
+        more["id_str"] = id.into();
+        more["full_text"] = text.into();
         more["created_at"] = "Wed Oct 10 20:19:24 +0000 2018".into();
         json!({"tweet": more})
     };

@@ -103,7 +103,8 @@ pub fn heic(folder: &Path) -> Option<Vec<u8>> {
             video[at + 4..][..usize::try_from(size).unwrap() - 8].to_vec()
         }))
     };
-    let ([configuration, red], [_, blue]) = (tile(RED)?, tile(BLUE)?);
+    let [configuration, red] = tile(RED)?;
+    let [_, blue] = tile(BLUE)?;
     let grid = numbers(&[0, 1, 120, 60]);
     let head = [atom("ftyp", &[b"heic\0\0\0\0mif1"]), atom("mdat", &[&red, &blue, SECRET.as_bytes()])].concat();
     let locations =

@@ -70,7 +70,8 @@ impl World {
 
     fn is_misdated(&self, host: usize) -> bool {
         let rows = &self.disks[host].tables;
-        let (state, now) = (store_state(rows), super::clock::Clocks::default().wall(self.clock));
+        let state = store_state(rows);
+        let now = super::clock::Clocks::default().wall(self.clock);
         state.version >= limits::VERSION_10
             && calendar::load(rows).date(state.hlc).0 > now.0 + micros(limits::DATE_LEAD_MAX) + SKEW
     }

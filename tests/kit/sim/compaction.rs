@@ -22,7 +22,8 @@ impl World {
     pub(crate) fn compact_and_restore(&mut self) {
         self.backup = None;
         self.back_up_or_restore();
-        (self.counts.deletes, self.counts.partial_reads) = (0, 0);
+        self.counts.deletes = 0;
+        self.counts.partial_reads = 0;
         (self.calls_until, self.load.posts_max) = (self.clock + BUSY_FOR, self.history.posts.len() + 20);
         self.set_pace((20_000, 60_000));
         while self.step(self.calls_until) {}

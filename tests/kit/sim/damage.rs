@@ -63,7 +63,8 @@ impl World {
     /// Takes one step of the repair, and schedules the next unless it is complete.
     pub(crate) fn continue_repair(&mut self) {
         let host = self.history.losses.host;
-        let (held, peers) = (self.disks[host].vector(), self.replicas_seen_by(host));
+        let held = self.disks[host].vector();
+        let peers = self.replicas_seen_by(host);
         let is_salvaging = self.is_salvaging(host);
         let upkeep = match &mut self.damage {
             None => return self.notify_host(host, &Upkeep::Refilled),
@@ -83,7 +84,8 @@ impl World {
     }
 
     fn try_set_aside(&mut self, host: usize, unreadable: usize, peers: &[Replica]) {
-        let (condition, held) = (Condition::Unreadable, self.disks[host].vector());
+        let condition = Condition::Unreadable;
+        let held = self.disks[host].vector();
         let store = DamagedStore { condition, held, bytes: 0, free_bytes: u64::MAX, earlier: 0 };
         let decision = damage::decide(&store, peers, |held| self.salvage(host, held, unreadable));
         // The checker assumes a healthy cluster after the faults, so the store is not replaced then.
@@ -99,7 +101,8 @@ impl World {
     /// The readable entries of a host beyond a vector; none if its log no longer reaches back that far.
     fn salvage(&self, host: usize, held: &VersionVector, unreadable: usize) -> Salvage {
         let after: Vec<_> = self.disks[host].vector().iter().map(|(origin, _)| (origin, held.get(origin))).collect();
-        let (read, mut salvage) = (log::read_log(&self.disks[host].tables, &after, usize::MAX), Salvage::beyond(held));
+        let read = log::read_log(&self.disks[host].tables, &after, usize::MAX);
+        let mut salvage = Salvage::beyond(held);
         let entries = read.batches.iter().filter(|_| read.cut.is_empty()).flat_map(|batch| &batch.entries);
         entries.rev().skip(unreadable).for_each(|entry| salvage.add(entry));
         salvage

@@ -149,7 +149,8 @@ impl World {
             return;
         }
         process.writing = true;
-        let (host, life) = (process.host, process.life);
+        let host = process.host;
+        let life = process.life;
         self.disks[host].waiting.push_back((proc, life));
         self.grant(host);
     }
@@ -373,7 +374,9 @@ impl World {
 
     fn finish(&mut self, host: usize) {
         let Some(mut running) = self.disks[host].running.take() else { return };
-        let (proc, life, input) = (running.proc, running.life, running.input.take());
+        let proc = running.proc;
+        let life = running.life;
+        let input = running.input.take();
         self.make_durable(host, running);
         self.procs[proc].writing = false;
         if let Some(input) = input {
@@ -436,7 +439,8 @@ impl World {
             let ids = (before.get(origin).0 + 1..=last.0).map(move |seq| EntryId { origin, seq: Seq(seq) });
             ids.map_while(|id| rows.get(Table::Log, &keys::log(id)))
         });
-        let (mut entries, mut all) = (Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut all = Vec::new();
         for bytes in &Vec::from_iter(logged) {
             if let Ok(entry) = gaggle_base::convert::decode::<AnyEntry>(bytes) {
                 if super::clock_leaps::is_correction(&entry) || super::rollbacks::is_bookkeeping(&entry) {

@@ -110,7 +110,8 @@ impl World {
         let process = self.procs[proc].id;
         self.note(|| format!("{process} is drained"));
         self.procs[proc].drained = true;
-        let (client, number) = (ClientId(self.fresh_id()), self.fresh_id());
+        let client = ClientId(self.fresh_id());
+        let number = self.fresh_id();
         let request =
             Request { number, token: SessionToken::default(), key: None, body: RequestBody::Drain { process } };
         let opened = Input::ClientOpened { client, key: None, rank: Rank::Operator, addr: Ipv4Addr::LOCALHOST.into() };

@@ -382,7 +382,8 @@ impl World {
     }
 
     fn is_cut(&self, from: usize, to: usize) -> bool {
-        let (from, to) = (self.procs[from].host, self.procs[to].host);
+        let from = self.procs[from].host;
+        let to = self.procs[to].host;
         self.faults.cut.contains(&(from, to)) || self.faults.cut.contains(&(to, from))
     }
 
@@ -440,7 +441,9 @@ impl World {
         self.note(|| "HEAL".to_owned());
         self.faults.active = false;
         self.faults.cut.clear();
-        (self.faults.delay, self.faults.lost, self.faults.duplicated) = ((100, 500), 0, 0);
+        self.faults.delay = (100, 500);
+        self.faults.lost = 0;
+        self.faults.duplicated = 0;
         self.release_held();
         for host in 0..self.disks.len() {
             self.disks[host].full = false;

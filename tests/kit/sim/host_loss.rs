@@ -19,9 +19,11 @@ fn hosts_seen_by(world: &mut World, proc: usize) -> Option<Vec<HostStatus>> {
 /// Powers off the busiest host, and returns the milliseconds until all processes consider it down. The network loses
 /// `lost` of 1,000 datagrams.
 fn detection_ms(seed: u64, lost: u64) -> u64 {
-    let (shape, faults) = (Some(Shape::Spread), Some(BTreeSet::new()));
+    let shape = Some(Shape::Spread);
+    let faults = Some(BTreeSet::new());
     let mut world = World::new(Options { shape, faults, people: Some(3), members: false, ..Options::new(seed) });
-    (world.faults.distance, world.faults.lost) = (0, lost);
+    world.faults.distance = 0;
+    world.faults.lost = lost;
     let lost_at = SeededRng::new(seed).between(4_000_000, 5_000_000);
     while world.step(lost_at) {}
     let hosts = hosts_seen_by(&mut world, 0).unwrap();
@@ -46,7 +48,8 @@ fn every_process_soon_knows_that_a_host_is_down() {
     for (lost, median_max, worst_max) in [(0, 145, 185), (50, 160, 600)] {
         let mut times: Vec<u64> = (0..SEEDS).map(|seed| detection_ms(seed, lost)).collect();
         times.sort_unstable();
-        let (median, worst) = (times[times.len() / 2], times[times.len() - 1]);
+        let median = times[times.len() / 2];
+        let worst = times[times.len() - 1];
         println!("{lost} of 1,000 lost: median {median} ms, worst {worst} ms, all {times:?}");
         assert!(median <= median_max && worst <= worst_max);
     }

@@ -128,7 +128,8 @@ impl World {
     /// Evaluates a version 2 query, as the run's mutant does.
     pub(crate) fn evaluate(&self, rows: &dyn Rows, request: &QueryRequest) -> Result<QueryResponse, Refusal> {
         let Some(leak) = self.leak() else { return request.evaluate(rows) };
-        let (members, mut request) = (&self.history.privacy.members, request.clone());
+        let members = &self.history.privacy.members;
+        let mut request = request.clone();
         let instead = match (leak, &request.query) {
             (Leak::CountsHiddenPosts, Query::Profile(Some(name))) => members.get(name),
             (Leak::WrongInbox, Query::Notifications { .. }) => members.values().find(|other| **other != request.key),
@@ -165,7 +166,8 @@ impl World {
         let members = &self.history.privacy.members;
         let on_behalf_of = |user: UserId, stream: &StreamSubscription| {
             let mut stream = stream.clone();
-            (stream.user, stream.account) = (user, None);
+            stream.user = user;
+            stream.account = None;
             stream
         };
         let changed = |stream: &StreamSubscription| match (leak, &stream.kind) {

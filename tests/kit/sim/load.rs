@@ -90,8 +90,10 @@ impl World {
         }
         self.note(|| "people go on".to_owned());
         self.calls_until = u64::MAX;
-        let (begun, mut sound_at) = (self.clock, None);
-        let (mut mark, mut marked_at) = (self.moment().mark(), begun);
+        let begun = self.clock;
+        let mut sound_at = None;
+        let mut mark = self.moment().mark();
+        let mut marked_at = begun;
         loop {
             let until = self.clock + LOOK_EVERY;
             while self.step(until) {}

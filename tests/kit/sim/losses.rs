@@ -70,7 +70,8 @@ impl World {
     fn peers_know_log_of(&self, host: usize) -> bool {
         let is_calm = self.faults.cut.is_empty() && self.faults.dark.is_empty();
         let runs = |proc: &Proc| proc.host == host || (proc.state == State::Running && !proc.drained);
-        let (me, held) = (self.topology.hosts[host].id, self.disks[host].vector());
+        let me = self.topology.hosts[host].id;
+        let held = self.disks[host].vector();
         let own: VersionVector = held.iter().filter(|(origin, _)| origin.host == me).collect();
         let others = self.disks.iter().enumerate().filter(|(other, _)| *other != host);
         let is_elsewhere = others.map(|(_, disk)| disk.vector()).any(|vector| vector.covers(&own));
@@ -90,7 +91,8 @@ impl World {
 
     /// Takes the existing backup. If there is none, makes one for the next call and returns `None`.
     fn take_backup(&mut self) -> Option<Backup> {
-        let (host, found) = (self.history.losses.host, self.backup.take());
+        let host = self.history.losses.host;
+        let found = self.backup.take();
         if found.is_none() {
             self.backup = Some(Backup(self.disks[host].backup(), self.history.hosts[host].backup()));
         }
@@ -99,12 +101,15 @@ impl World {
 
     /// Replaces a host's data, and reports the loss to the checker. A full or slow disk stays so.
     pub(crate) fn replace_disk(&mut self, host: usize, new: Disk, facts: Facts) {
-        let (before, kept) = (self.disks[host].vector(), new.vector());
+        let before = self.disks[host].vector();
+        let kept = new.vector();
         self.note(|| format!("host {host} is put back from {before:?} to {kept:?}"));
         self.damage = None;
         let old = std::mem::replace(&mut self.disks[host], new);
         let new = &mut self.disks[host];
-        (new.full, new.slowness, new.read_slowness) = (old.full, old.slowness, old.read_slowness);
+        new.full = old.full;
+        new.slowness = old.slowness;
+        new.read_slowness = old.read_slowness;
         let verdict = self.history.on_replaced(host, facts, self.clock);
         self.judge(verdict);
     }

@@ -114,7 +114,8 @@ impl Minimised {
 
     /// Bisects for the earliest end at which the run still fails.
     fn shorten(&mut self) {
-        let (mut fine, mut fails) = (0, self.options.calls_until.div_ceil(STEP));
+        let mut fine = 0;
+        let mut fails = self.options.calls_until.div_ceil(STEP);
         while fine + 1 < fails {
             let middle = fine.midpoint(fails);
             if self.try_candidate(self.options.clone().until(middle * STEP)) {

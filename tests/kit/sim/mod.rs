@@ -217,7 +217,8 @@ pub fn run(mut options: Options) -> Outcome {
     if options.mutant == Some(Mutant::OmitsCutoffs) {
         options.scenario = Scenario::Compaction;
     }
-    let (scenario, faults_until) = (options.scenario, options.faults_until);
+    let scenario = options.scenario;
+    let faults_until = options.faults_until;
     let mut world = World::new(options);
     world.note_faults();
     world.schedule_next_fault();

@@ -191,7 +191,8 @@ impl World {
         if link.generation != generation || !open {
             return;
         }
-        let (life, held) = (link.life, std::mem::take(&mut link.held));
+        let life = link.life;
+        let held = std::mem::take(&mut link.held);
         let from = self.procs[from].id;
         for message in held {
             self.reach(to, life, Input::Peer { from, message });

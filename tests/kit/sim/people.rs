@@ -262,7 +262,8 @@ impl World {
     /// another's.
     fn draw_change(&mut self, person: usize) -> UserOp {
         let unique = self.fresh_id();
-        let (me, dice) = (&self.history.people[person], &mut self.people[person].dice);
+        let me = &self.history.people[person];
+        let dice = &mut self.people[person].dice;
         if !me.liked.is_empty() && dice.chance(200) {
             let liked: Vec<_> = me.liked.iter().collect();
             return UserOp::Unlike(liked[dice.index(liked.len())].clone());
@@ -314,7 +315,8 @@ impl World {
         let conn = self.fresh_id();
         let life = self.procs[proc].life;
         self.conns.insert(conn, Conn { person, proc, life, up: self.clock + 1_500, down: 0 });
-        (self.people[person].conn, self.people[person].home) = (Some(conn), purpose == Purpose::Stay);
+        self.people[person].conn = Some(conn);
+        self.people[person].home = purpose == Purpose::Stay;
         let key = Some(self.history.people[person].key);
         self.send_on_conn(conn, |client| Input::ClientOpened {
             client,
@@ -345,7 +347,8 @@ impl World {
             Disconnect::Closing => self.send_on_conn(conn, |client| Input::ClientClosed { client }),
             Disconnect::Silence => {
                 if let Some(found) = self.conns.get(&conn) {
-                    let (proc, life) = (found.proc, found.life);
+                    let proc = found.proc;
+                    let life = found.life;
                     let input = Box::new(Input::ClientClosed { client: ClientId(conn) });
                     self.after(micros(gaggle_base::limits::CLIENT_IDLE_TIMEOUT), Event::Input { proc, life, input });
                 }
@@ -360,7 +363,9 @@ impl World {
         let clock = self.clock;
         let Some(found) = self.conns.get_mut(&conn) else { return };
         found.up = (found.up + 1).max(clock + delay);
-        let (at, proc, life) = (found.up, found.proc, found.life);
+        let at = found.up;
+        let proc = found.proc;
+        let life = found.life;
         self.at(at, Event::Input { proc, life, input: Box::new(input(ClientId(conn))) });
     }
 
@@ -372,9 +377,12 @@ impl World {
         let clock = self.clock;
         let Some(call) = self.people[person].call.as_mut() else { return };
         let token = call.asked.reduced.clone().unwrap_or(seen);
-        (call.number, call.tried_at) = (number, Some(clock));
+        call.number = number;
+        call.tried_at = Some(clock);
         self.history.on_attempt(&mut call.asked, &token);
-        let (id, ack, want) = (call.asked.id.clone(), call.ack, call.asked.want.clone());
+        let id = call.asked.id.clone();
+        let ack = call.ack;
+        let want = call.asked.want.clone();
         let body = self.body(person, want, id, ack);
         let request = Request { number, token, key: None, body };
         self.send_on_conn(conn, |client| Input::Client { client, request });
@@ -429,7 +437,8 @@ impl World {
             return self.reply_to_gateway(proc, gateway, frame);
         }
         let delay = self.dice.between(200, 1_500);
-        let (clock, life) = (self.clock, self.procs[proc].life);
+        let clock = self.clock;
+        let life = self.procs[proc].life;
         let Some(conn) = self.conns.get_mut(&client.0) else { return };
         if (conn.proc, conn.life) != (proc, life) {
             let id = self.procs[proc].id;
@@ -437,7 +446,8 @@ impl World {
             return;
         }
         conn.down = (conn.down + 1).max(clock + delay);
-        let (at, person) = (conn.down, conn.person);
+        let at = conn.down;
+        let person = conn.person;
         self.check_response(person, client, &frame);
         self.at(at, Event::Frame { conn: client.0, frame: Box::new(frame) });
     }

@@ -23,13 +23,16 @@ impl World {
         }
         let pid = u32::try_from(self.fresh_id()).unwrap_or(u32::MAX);
         let mono_offset = self.dice.between(0, 1_000_000_000);
-        let (boot_id, seed) = (self.dice.number(), self.dice.number());
+        let boot_id = self.dice.number();
+        let seed = self.dice.number();
         let process = &mut self.procs[proc];
         process.state = State::Running;
         process.life += 1;
         // The timers of its previous life no longer fire.
         process.timer_at = None;
-        (process.boot_id, process.pid, process.mono_offset) = (boot_id, pid, mono_offset);
+        process.boot_id = boot_id;
+        process.pid = pid;
+        process.mono_offset = mono_offset;
         process.backlog.clear();
         process.jobs.clear();
         process.writing = false;
@@ -39,7 +42,8 @@ impl World {
         let drawn = super::shape::versions(&self.options, proc, process.life);
         let versions = if process.is_upgraded { Versions::OURS } else { drawn };
         process.versions = versions;
-        let (topology, topology_hash) = (self.topology.clone(), self.topology.hash());
+        let topology = self.topology.clone();
+        let topology_hash = self.topology.hash();
         process.topology = topology_hash;
         let newest = commit::store_state(&self.seen_rows(host)).hlc;
         let config = NodeConfig { topology, topology_hash, me, boot_id, pid, seed, versions, block: LOG_BLOCK, newest };
@@ -85,7 +89,8 @@ impl World {
         if self.procs[proc].state == State::Dead {
             return;
         }
-        let (id, host) = (self.procs[proc].id, self.procs[proc].host);
+        let id = self.procs[proc].id;
+        let host = self.procs[proc].host;
         self.note(|| format!("{id} dies"));
         // The end of an earlier fault may kill a process after the healing, and briefly enough to go unnoticed.
         self.history.sound_since = None;
@@ -137,7 +142,9 @@ impl World {
         if self.procs[proc].state != State::Stopped {
             return;
         }
-        let (id, host, life) = (self.procs[proc].id, self.procs[proc].host, self.procs[proc].life);
+        let id = self.procs[proc].id;
+        let host = self.procs[proc].host;
+        let life = self.procs[proc].life;
         self.note(|| format!("{id} goes on"));
         self.procs[proc].state = State::Running;
         self.notify_siblings(proc, (1_000, 50_000));

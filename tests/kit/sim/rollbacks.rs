@@ -129,7 +129,8 @@ impl World {
 
     fn lose_rows(&mut self, host: usize, dice: &mut SeededRng) {
         self.kill_host(host);
-        let (other, mut lost) = (&self.disks[(host + 1) % self.disks.len()].tables, Vec::new());
+        let other = &self.disks[(host + 1) % self.disks.len()].tables;
+        let mut lost = Vec::new();
         self.disks[host].tables.ascend(Table::Requests, &[], &[], &mut |key, value| {
             if dice.chance(100) && other.get(Table::Requests, key).as_deref() == Some(value) {
                 lost.push(key.to_vec());

@@ -16,10 +16,12 @@ pub(crate) type Indexes = BTreeMap<(usize, u32, Epoch), StreamIndex>;
 
 impl World {
     pub(crate) fn read_live_streams(&mut self, (proc, life): (usize, u32), read: ReadId, step: &LiveRead) -> Input {
-        let (host, key) = (self.procs[proc].host, (proc, life, step.epoch));
+        let host = self.procs[proc].host;
+        let key = (proc, life, step.epoch);
         let mut index = self.stream_indexes.remove(&key).unwrap_or_default();
         let rows = Journaled(self.seen_rows(host), &self.disks[host].journal);
-        let (epoch, mut result) = (commit::epoch(&rows), index.advance(&rows, step));
+        let epoch = commit::epoch(&rows);
+        let mut result = index.advance(&rows, step);
         if self.leak().is_some() {
             let streams: Vec<_> = index.streams().cloned().collect();
             result = self.advance_streams(&rows, &step.from, &step.high_watermark, &streams);

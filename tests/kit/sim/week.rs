@@ -166,7 +166,8 @@ impl World {
     fn run_incident(&mut self, case: Case, host: usize) -> IncidentReport {
         // The checker allows only this host to lose data.
         let host = if case == Case::Burned { self.history.losses.host } else { host };
-        (self.counts.longest_wait, self.counts.over_budget) = (0, 0);
+        self.counts.longest_wait = 0;
+        self.counts.over_budget = 0;
         self.load.posts_max = self.history.posts.len() + POSTS;
         self.history.sound_since = None;
         self.note(|| format!("CASE {case:?} at host {host}"));
@@ -188,7 +189,8 @@ impl World {
             let what = format!("{}: entries that users had seen were reported missing", case.name());
             self.judge(Err(Violation { promise: Guarantee::P8, what }));
         }
-        let (longest_wait, over_budget) = (self.counts.longest_wait, self.counts.over_budget);
+        let longest_wait = self.counts.longest_wait;
+        let over_budget = self.counts.over_budget;
         if longest_wait > WAIT_MAX {
             self.fail(format!("{}: a user waited for {longest_wait} us", case.name()));
         }
@@ -197,7 +199,8 @@ impl World {
 
     /// Starts an incident. Returns how much longer its cause lasts, or 0 if it is already over.
     fn start_incident(&mut self, case: Case, host: usize) -> u64 {
-        let (day, hour) = (self.options.day, self.options.hour());
+        let day = self.options.day;
+        let hour = self.options.hour();
         match case {
             Case::Start => {}
             Case::Upgrade => {
@@ -373,7 +376,8 @@ impl World {
     /// Reports the disk's free space to the processes of a machine.
     fn report_disk_space(&mut self, host: usize) {
         for proc in self.procs_of(host) {
-            let (free, size) = (self.disks[host].free.unwrap_or(1 << 40), 1 << 40);
+            let free = self.disks[host].free.unwrap_or(1 << 40);
+            let size = 1 << 40;
             self.reach(proc, self.procs[proc].life, Input::DiskSpace { free, size });
         }
     }

@@ -227,7 +227,9 @@ impl World {
             topology.posts.max_age = None;
         }
         let faults = Faults::draw(&options, &topology);
-        let (load, calls_until, first_version) = (Load::draw(&options), options.calls_until, first_version(&options));
+        let load = Load::draw(&options);
+        let calls_until = options.calls_until;
+        let first_version = first_version(&options);
         let mut procs = Vec::new();
         for (host, spec) in topology.hosts.iter().enumerate() {
             procs.extend(spec.processes.iter().map(|process| Proc::new(process.id, host)));
@@ -346,7 +348,8 @@ impl World {
         if *window == self.clock / STORM_WINDOW {
             *count += 1;
         } else {
-            (*window, *count) = (self.clock / STORM_WINDOW, 1);
+            *window = self.clock / STORM_WINDOW;
+            *count = 1;
         }
         let livelock = |events: u64, within: &str| {
             let what = format!("more than {events} events {within}: the cluster is in a livelock");
@@ -449,7 +452,8 @@ impl World {
         if *window == clock / 1_000 {
             *count += 1;
         } else {
-            (*window, *count) = (clock / 1_000, 0);
+            *window = clock / 1_000;
+            *count = 0;
         }
         if *count > TIMEOUTS_PER_MS_MAX {
             let id = self.procs[proc].id;
@@ -473,7 +477,8 @@ impl World {
         let process = &mut self.procs[proc];
         process.timer_token += 1;
         process.timer_at = Some(at);
-        let (life, token) = (process.life, process.timer_token);
+        let life = process.life;
+        let token = process.timer_token;
         self.at(at, Event::Timer { proc, life, token });
     }
 

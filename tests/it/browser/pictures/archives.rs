@@ -7,7 +7,8 @@ use gaggle_testkit::samples::archives as samples;
 #[ignore = "needs Chromium"]
 async fn an_archive_is_imported_in_settings_and_downloaded_again() {
     in_browser(|driver, gateway| {
-        let (folder, ann) = (tempfile::tempdir().unwrap(), Page::register(driver, gateway, "ann", PASSWORD));
+        let folder = tempfile::tempdir().unwrap();
+let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.open(&format!("{gateway}/settings"));
         let import = |name: &str, bytes: &[u8], expected: &str| {
             let path = folder.path().join(name);

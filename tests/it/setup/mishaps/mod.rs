@@ -72,15 +72,18 @@ struct Life {
 /// Saves a policy that deletes every old post that is not pinned. With the password it applies at once.
 fn save_policy(browser: &mut Browser, password: &str) {
     let mut policy = browser.get("/api/gaggle/auto_delete").ok();
-    (policy["now"], policy["current_password"]) = (jiff::Timestamp::now().as_second().into(), password.into());
+    policy["now"] = jiff::Timestamp::now().as_second().into();
+    policy["current_password"] = password.into();
     browser.send("PUT", "/api/gaggle/auto_delete", &policy).ok();
 }
 
 impl Life {
     /// Uses a site, and saves its images `old` and `real`.
     async fn live(site: &mut Site) -> Self {
-        let (ann, mut browser) = (user_at(site.gateway(), "ann"), Browser::at(&site.gateway()));
-        let (peer, mut posts) = (Peer::start(site.gateway()).await, vec![post_picture(&ann, 50)]);
+        let ann = user_at(site.gateway(), "ann");
+        let mut browser = Browser::at(&site.gateway());
+        let peer = Peer::start(site.gateway()).await;
+        let mut posts = vec![post_picture(&ann, 50)];
         let upload = upload(&ann, &media::photo());
         until(2 * site.machines.len(), || site.media().1.len());
         site.use_bucket().await;
@@ -95,7 +98,8 @@ impl Life {
         site.start();
         posts.extend((52..58).map(|width| post_picture(&ann, width)));
         let old = list(&ann, &format!("accounts/{}/statuses", ann.id)).pop().unwrap();
-        let (pinned, newest) = (ann.call("POST", &path(&old, "/pin"), "", &json!({})), ann.post("newest"));
+        let pinned = ann.call("POST", &path(&old, "/pin"), "", &json!({}));
+        let newest = ann.post("newest");
         until(200, || fetch_status(&ann, &newest["uri"]));
         peer.actor("bob", json!({}));
         peer.followed_by("bob", &ann);
@@ -164,7 +168,8 @@ async fn survive_each_mishap(hosts: u8) {
     let mut site = Site::found(hosts).await;
     let mut life = Life::live(&mut site).await;
     let [saved_backups, clock] = ["saved", "clock"].map(|name| site.first().home.path().join(name));
-    let (bucket, backups) = (site.bucket.lock().unwrap().clone(), files(&site.destination(), ""));
+    let bucket = site.bucket.lock().unwrap().clone();
+    let backups = files(&site.destination(), "");
     copy(&site.destination(), &saved_backups);
     for (name, steps, outcome) in MISHAPS {
         println!("{name}");

@@ -107,7 +107,8 @@ async fn two_histories_keep_their_backups_and_a_restore_asks_which_one_is_meant(
     let manifests = |site: &Site| files(&site.destination(), ".manifest");
     assert_eq!(manifests(&site).len(), 2);
     site.stop();
-    let (from, id) = (site.destination().display().to_string(), original["id"].as_str().unwrap());
+    let from = site.destination().display().to_string();
+    let id = original["id"].as_str().unwrap();
     Machine::new(1).cannot_restore(&site.ports, &from, 2, id).await;
 
     // For the original, today's only backup is now that of a copy.

@@ -54,8 +54,10 @@ impl Site {
 
     /// Sets the first machine of such a site up, and does not start it.
     pub(super) async fn prepare(hosts: u8) -> Self {
-        let (listener, mut server) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), JoinSet::new());
-        let (bucket, bucket_url) = (Arc::default(), format!("http://{}/bucket", listener.local_addr().unwrap()));
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut server = JoinSet::new();
+        let bucket = Arc::default();
+        let bucket_url = format!("http://{}/bucket", listener.local_addr().unwrap());
         server.spawn(axum::serve(listener, s3::serve(Arc::clone(&bucket))).into_future());
         let machines = (1..=hosts).map(Machine::new).collect();
         let site = Self { ups: Vec::new(), machines, ports: Ports::reserve(), bucket, bucket_url, _server: server };

@@ -25,7 +25,8 @@ impl World {
         if self.failure.is_some() {
             return;
         }
-        let (state, held) = (self.final_state(), self.disks[0].vector());
+        let state = self.final_state();
+        let held = self.disks[0].vector();
         self.apps.gateways.iter_mut().for_each(|gateway| gateway.token.vector.clone_from(&held));
         (0..APPS).for_each(|app| self.begin_act(app, Intent::Poll));
         self.await_apps();
@@ -88,7 +89,8 @@ impl World {
     fn final_query(&self, app: usize, query: Query) -> Option<QueryResponse> {
         let reader = v1::Query { user: UserId::of(&key(app)), question: v1::Question::WhoAmI };
         let mut request = QueryRequest::of_v1(reader, self.disks[0].vector(), Readers::Everybody);
-        (request.query, request.scope) = (query, Scope::All);
+        request.query = query;
+        request.scope = Scope::All;
         request.evaluate(&self.seen_rows(0)).ok()
     }
 }

@@ -232,9 +232,11 @@ impl World {
 
     /// Makes the request's next call after a pause.
     fn call_later(&mut self, request: u64) {
-        let (number, after) = (self.fresh_id(), self.apps.dice.between(10_000, 80_000));
+        let number = self.fresh_id();
+        let after = self.apps.dice.between(10_000, 80_000);
         let found = self.http_request(request);
-        (found.number, found.is_pending) = (number, false);
+        found.number = number;
+        found.is_pending = false;
         self.after(after, Event::App(AppEvent::Retry { request, number }));
     }
 
@@ -258,11 +260,16 @@ impl World {
             self.draw_host(request);
             return self.call_later(request);
         };
-        let (number, client, life) = (self.fresh_id(), self.connect_gateway(gateway, proc), self.procs[proc].life);
+        let number = self.fresh_id();
+        let client = self.connect_gateway(gateway, proc);
+        let life = self.procs[proc].life;
         let found = self.http_request(request);
-        (found.number, found.is_pending) = (number, true);
-        let (id, app) = (found.id.clone(), self.history.apps.acts[act].user);
-        let (body, token) = (self.call_body(act, &step, id.clone()), self.apps.gateways[gateway].token.clone());
+        found.number = number;
+        found.is_pending = true;
+        let id = found.id.clone();
+        let app = self.history.apps.acts[act].user;
+        let body = self.call_body(act, &step, id.clone());
+        let token = self.apps.gateways[gateway].token.clone();
         let call = Request { number, token, key: Some(key(app)), body };
         let mut delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
         let input = if matches!(step, Step::Write) {
@@ -290,7 +297,9 @@ impl World {
         if let Some(client) = self.apps.gateways[gateway].connections.get(&(proc, life)) {
             return *client;
         }
-        let (client, key, addr) = (ClientId(self.fresh_id()), Some(PublicKey([0x9a; 32])), Ipv4Addr::LOCALHOST.into());
+        let client = ClientId(self.fresh_id());
+        let key = Some(PublicKey([0x9a; 32]));
+        let addr = Ipv4Addr::LOCALHOST.into();
         self.apps.gateways[gateway].connections.insert((proc, life), client);
         self.reach(proc, life, Input::ClientOpened { client, key, rank: Rank::Operator, addr });
         client
@@ -318,7 +327,8 @@ impl World {
         let now = machine.saturating_add_signed(self.apps.gateways[found.gateway].host_ahead.max(0));
         let age = Duration::from_micros(self.clock - found.arrived_at);
         let mut new = found.attempts.terms(Wall(now), age, || !found.is_abandoned);
-        (new.is_keyed, new.follows) = (found.id.as_str().starts_with(KEYED_PREFIX), found.follows);
+        new.is_keyed = found.id.as_str().starts_with(KEYED_PREFIX);
+        new.follows = found.follows;
         let end = self.clock + (new.not_after.unwrap().0 - now);
         let (mut terms, end) = *self.http_request(request).terms.get_or_insert((new, end));
         terms.not_after.take_if(|_| self.has_bug(AppBug::NoLease));
@@ -409,7 +419,8 @@ impl World {
         }
         // A host that has lost rows may not recognise a retry until it is repaired.
         let is_unrepaired = error.code == ErrorCode::IdReused && self.rollbacks.is_forked;
-        let (clock, found) = (self.clock, self.http_request(request));
+        let clock = self.clock;
+        let found = self.http_request(request);
         match (error.code.advice(), &found.step) {
             _ if let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason() => {
                 found.terms = None;
@@ -419,7 +430,8 @@ impl World {
                 }
             }
             (_, Step::Checkpoint(state)) if error.code == ErrorCode::DiskFull && is_all_full => {
-                (found.step, found.is_degraded) = (Step::Page(state.newest), true);
+                found.step = Step::Page(state.newest);
+                found.is_degraded = true;
             }
             (Advice::Retry, _) => {}
             (Advice::Elsewhere, _) => self.draw_host(request),
@@ -444,7 +456,8 @@ impl World {
             }
         }
         let HttpRequest { act, number, is_degraded, .. } = *self.http_request(request);
-        let (known, at) = (&self.history.apps.acts[act], self.clock);
+        let known = &self.history.apps.acts[act];
+        let at = self.clock;
         let ack = known.attempts.iter().find(|sent| sent.number == number).map(|sent| {
             let entry = response.written().map(|written| written.accepted.entry);
             Ack { at, attempt: sent.clone(), entry, given_id: None }

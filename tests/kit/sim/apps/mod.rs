@@ -195,7 +195,9 @@ impl World {
             self.after(after, Event::App(AppEvent::Undo { act }));
         }
         let has_key = matches!(intent, Intent::Post { .. } | Intent::Set(..)) && self.apps.dice.chance(500);
-        let (begun_at, gateways, attempts) = (self.clock, Vec::new(), Vec::new());
+        let begun_at = self.clock;
+        let gateways = Vec::new();
+        let attempts = Vec::new();
         self.history.apps.acts.push(Act { user: app, intent, has_key, begun_at, gateways, attempts, ack: None });
         self.send_request(act);
     }
@@ -205,7 +207,8 @@ impl World {
         let app = self.history.apps.acts[act].user;
         let gateway = self.apps.apps[app].gateway;
         self.history.apps.acts[act].gateways.push(gateway);
-        let (request, intent) = (self.fresh_id(), self.history.apps.acts[act].intent.clone());
+        let request = self.fresh_id();
+        let intent = self.history.apps.acts[act].intent.clone();
         self.note(|| format!("app{app} sends request {request} to gateway {gateway}: {intent:?}"));
         let timeout = self.apps.dice.between(TIMEOUT.0, TIMEOUT.1);
         self.after(timeout, Event::App(AppEvent::Timeout { request }));

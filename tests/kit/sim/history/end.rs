@@ -52,7 +52,8 @@ impl Model {
         let mut trim = Hlc::ZERO;
         let mut deleted = BTreeSet::new();
         for entry in entries {
-            let (timestamp, user) = (entry.timestamp(), entry.user);
+            let timestamp = entry.timestamp();
+            let user = entry.user;
             match &entry.payload {
                 Payload::Post(Post { text, .. }) => {
                     let key = (user, entry.request.clone());

@@ -34,7 +34,8 @@ impl History {
         cursor: &VersionVector,
         token: &SessionToken,
     ) -> Verdict {
-        let (mut posts, mut edited) = (Vec::new(), Vec::new());
+        let mut posts = Vec::new();
+        let mut edited = Vec::new();
         for item in items {
             match item {
                 FeedItem::Post(post) => posts.push(post),

@@ -152,7 +152,8 @@ impl History {
     ) -> Verdict {
         let facts = &mut self.hosts[host];
         if rows.is_some() {
-            (facts.fuzzy_until, facts.adopted) = (clock + FUZZY, true);
+            facts.fuzzy_until = clock + FUZZY;
+            facts.adopted = true;
         }
         if let Some(before) = facts.store_state.replace(store_state.clone()) {
             let falls = store_state.epoch < before.epoch

@@ -290,7 +290,8 @@ impl History {
             };
             self.posts.insert(id.clone(), facts);
         }
-        let (wrote, saw) = (me.wrote, me.saw);
+        let wrote = me.wrote;
+        let saw = me.saw;
         if let UserOp::Delete(post) = &want {
             self.deleted.insert(post.clone());
         }

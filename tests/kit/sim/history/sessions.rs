@@ -63,7 +63,8 @@ impl History {
 
     /// Checks an acknowledged write's token and timestamp, and records its effect.
     pub(crate) fn on_written(&mut self, person: usize, asked: &CallFacts, written: &Written) -> Verdict {
-        let (entry, hlc) = (written.accepted.entry, written.accepted.hlc);
+        let entry = written.accepted.entry;
+        let hlc = written.accepted.hlc;
         never(!self.people[person].token.vector.holds(entry), READ_YOUR_WRITES, || {
             format!("person{person}'s token lacks its own acknowledged {entry:?}")
         })?;

@@ -36,15 +36,19 @@ const PAGE: u32 = 12;
 impl World {
     /// Draws a member's next call. Now and then the member also replaces a stream.
     pub(crate) fn draw_action(&mut self, person: usize, id: RequestId, ack: Option<AckLevel>) {
-        let (unique, user, name) = (self.fresh_id(), self.user(person), self.history.people[person].name.clone());
+        let unique = self.fresh_id();
+        let user = self.user(person);
+        let name = self.history.people[person].name.clone();
         let me = &mut self.people[person];
         let (Some(member), history) = (&mut me.member, &mut self.history.privacy) else { return };
         let others: Vec<_> = history.members.iter().filter(|(_, other)| **other != user).collect();
         let (other_name, other) = others[me.dice.index(others.len())];
-        let (other_name, other) = (other_name.clone(), *other);
+        let other_name = other_name.clone();
+        let other = *other;
         let mut draw = Draw { dice: &mut me.dice, history, user, name, other, other_name, id, ack, unique };
         if let Some(author) = member.unread.pop() {
-            (member.action, member.compound) = (Some(all_posts_of(author)), None);
+            member.action = Some(all_posts_of(author));
+            member.compound = None;
             return;
         }
         let action = member.action.insert(draw.action());
@@ -152,7 +156,8 @@ impl Draw<'_> {
             intent.visibility = inherited.visibility;
             intent.recipients.extend(inherited.recipients.iter().chain([&parent.author]));
         }
-        let (mut text, mut to) = (self.text(intent.visibility), Vec::new());
+        let mut text = self.text(intent.visibility);
+        let mut to = Vec::new();
         if self.dice.chance(if intent.visibility == Visibility::Direct { 900 } else { 300 }) {
             intent.recipients.insert(self.other);
             if intent.visibility.is_restricted() && self.dice.chance(500) {
@@ -166,7 +171,9 @@ impl Draw<'_> {
             text = format!("{} {text}", "雁".repeat(6_000));
         }
         let mut post = NewPost::new(gaggle_base::id::PostText::stored(text.clone()).unwrap());
-        (post.reply_to, post.visibility, post.to) = (parent.clone(), inherits.is_none().then_some(drawn), to);
+        post.reply_to = parent.clone();
+        post.visibility = inherits.is_none().then_some(drawn);
+        post.to = to;
         intent.texts.push(text);
         self.history.on_post(PostId { author: self.user, request: self.id.clone() }, intent);
         Some(if post.visibility == Some(Visibility::Public) && !post.text.is_long() {
@@ -197,8 +204,11 @@ impl Draw<'_> {
 
     /// Changes the lock, or a follow or a block between this member and the other.
     fn relation(&mut self) -> Action {
-        let (me, other, name) = (self.user, self.other, self.other_name.clone());
-        let (outgoing, incoming) = (self.history.graph.latest(me, other), self.history.graph.latest(other, me));
+        let me = self.user;
+        let other = self.other;
+        let name = self.other_name.clone();
+        let outgoing = self.history.graph.latest(me, other);
+        let incoming = self.history.graph.latest(other, me);
         let as_author = |change| Edge { author: me, reader: Some(other), change };
         let as_reader = |change| Edge { author: other, reader: Some(me), change };
         let block = |value| WriteOp::set_person(Setting::Block, name.clone(), value);

@@ -96,7 +96,8 @@ impl World {
 
     /// The body of a member's call for its connection. If the process is too old for it, the member reads instead.
     pub(crate) fn member_body(&mut self, person: usize) -> RequestBody {
-        let (speaks_v2, name) = (self.speaks_v2(person), self.history.people[person].name.clone());
+        let speaks_v2 = self.speaks_v2(person);
+        let name = self.history.people[person].name.clone();
         let knows_commands = self.speaks(person, commands::COMMANDS_SINCE);
         let member = self.people[person].member.as_mut().unwrap();
         member.compound.take_if(|_| !knows_commands);
@@ -147,11 +148,12 @@ impl World {
     /// Opens those of a member's streams that are closed, each from its cursor.
     pub(crate) fn open_streams(&mut self, person: usize) {
         let Some(conn) = self.people[person].conn.filter(|_| self.people[person].home) else { return };
-        let (speaks_v2, count) =
-            (self.speaks_v2(person), self.people[person].member.as_ref().map(|me| me.streams.len()));
+        let speaks_v2 = self.speaks_v2(person);
+        let count = self.people[person].member.as_ref().map(|me| me.streams.len());
         for index in 0..count.unwrap_or(0) {
-            let (client, feed, token) =
-                (ClientId(conn), FeedId(self.fresh_id()), self.history.people[person].token.clone());
+            let client = ClientId(conn);
+            let feed = FeedId(self.fresh_id());
+            let token = self.history.people[person].token.clone();
             let stream = &mut self.people[person].member.as_mut().unwrap().streams[index];
             let since = stream.cursor.clone();
             let input = match (stream.open, stream.v2.clone().filter(|_| speaks_v2), stream.v1.clone()) {
@@ -268,7 +270,8 @@ impl World {
     /// At the end, each member reads all posts of each member, at a host that shows every entry. So each post must reach its
     /// whole audience, and nobody else.
     pub(crate) fn audit(&mut self) {
-        let (names, held) = (Vec::from_iter(self.history.privacy.members.keys().cloned()), self.disks[0].vector());
+        let names = Vec::from_iter(self.history.privacy.members.keys().cloned());
+        let held = self.disks[0].vector();
         for (person, memory) in self.people.iter_mut().zip(&mut self.history.people) {
             if let Some(member) = person.member.as_mut().filter(|_| memory.registered) {
                 member.unread.clone_from(&names);

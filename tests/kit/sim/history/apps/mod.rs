@@ -242,7 +242,8 @@ impl AppHistory {
 
     /// Checks the converged cluster, after each app has polled it once more.
     pub(crate) fn on_end(&mut self, state: &FinalState) -> Verdict {
-        let (mut tally, mut toggles) = (self.tally, BTreeMap::<_, Vec<_>>::new());
+        let mut tally = self.tally;
+        let mut toggles = BTreeMap::<_, Vec<_>>::new();
         for act in &self.acts {
             match &act.intent {
                 Intent::Set(toggle, value) => {

@@ -12,7 +12,8 @@ fn entry(seq: u64) -> EntryId {
 
 /// The only attempt of a request at this second.
 fn sent(id: &str, second: u64, host: usize) -> Sent {
-    let (id, sent_at) = (id.parse().unwrap(), second * SECOND);
+    let id = id.parse().unwrap();
+    let sent_at = second * SECOND;
     Sent { number: second, id, host, request: second, sent_at, not_after: sent_at + SECOND / 2, is_abandoned: false }
 }
 

@@ -118,8 +118,8 @@ impl<'a> Check<'a> {
     pub(super) fn require(&mut self, id: &PostId, need: Need, route: &str) -> Verdict {
         let is_leak = !self.may(id, need);
         never(is_leak, Guarantee::P12, || {
-            let (intent, relations) =
-                (self.history.posts.get(id).map(|post| &post.intent), self.relations.get(&id.author));
+            let intent = self.history.posts.get(id).map(|post| &post.intent);
+            let relations = self.relations.get(&id.author);
             format!("{route} leaks {id:?} to {:?}: {intent:?}, {relations:?}, at {:?}", self.reader, self.host)
         })
     }
@@ -253,14 +253,16 @@ impl<'a> Check<'a> {
     /// Checks that a complete list of an author's posts hides nothing. It must contain each post that the reader may
     /// read in every state that the host may have had.
     fn complete(&mut self, author: UserId, shown: &[PostView]) -> Verdict {
-        let (host, reader) = (self.host, self.reader);
+        let host = self.host;
+        let reader = self.reader;
         if host.visible.is_empty() {
             return Ok(());
         }
         let Some(relations) = self.relations_between(author, &host.visible) else { return Ok(()) };
         for (id, post) in self.posts_of(author).filter(|(_, post)| post.must_be_at(host)) {
             let is_recipient = post.carriers.iter().all(|carrier| carrier.recipients.contains(&reader.user));
-            let (visibility, role) = (post.intent.visibility, if is_recipient { Role::Recipient } else { Role::Other });
+            let visibility = post.intent.visibility;
+            let role = if is_recipient { Role::Recipient } else { Role::Other };
             if !relations.iter().all(|relation| reader.has_access(Need::Content, author, visibility, role, *relation)) {
                 self.count_withheld(id, post);
                 continue;

@@ -120,7 +120,8 @@ fn a_lookup_outside_the_audience_must_fail_like_one_of_a_missing_post() {
 fn after_a_fork_only_the_writes_of_the_forked_host_are_in_doubt() {
     let reads = |forked: &str, changes| {
         let (mut history, id) = history(Visibility::Private, &[], changes);
-        (history.falsified, history.made) = (Some(Falsified::OriginsOf(forked.parse().unwrap())), upto(2));
+        history.falsified = Some(Falsified::OriginsOf(forked.parse().unwrap()));
+        history.made = upto(2);
         let host = history.discounted(&HostState { sure: upto(2), ..HostState::default() }).into_owned();
         let reader = Reader { user: READER, scope: Scope::All };
         Check::new(&history, reader, &host).require(&id, Need::Content, "a test").is_ok()

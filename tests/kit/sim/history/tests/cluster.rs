@@ -181,8 +181,10 @@ fn p5_hosts_with_the_same_entries_have_the_same_state() {
 #[test]
 fn p5_an_entry_id_is_never_reused() {
     let mut script = Script::new();
-    let (first, second) = (script.call(0, "a", post("a")), script.call(0, "b", post("b")));
-    let (entry, other) = (script.entry(0, &first, 1), script.entry(0, &second, 1));
+    let first = script.call(0, "a", post("a"));
+    let second = script.call(0, "b", post("b"));
+    let entry = script.entry(0, &first, 1);
+    let other = script.entry(0, &second, 1);
     assert_eq!(script.commit(0, std::slice::from_ref(&entry)), Ok(()));
     assert_eq!(script.history.on_entries(1, &[entry], 0), Ok(()));
     assert_eq!(broken(script.history.on_entries(1, &[other], 0)), Some(Guarantee::P5));
@@ -203,7 +205,8 @@ fn p5_hosts_decide_a_contested_name_alike() {
         let shown: Vec<Shown> = names.into_iter().enumerate().map(shown).collect();
         broken(script.history.on_end(&shown))
     };
-    let (right, wrong) = (("person0", "person0~3f2a"), ("person0~17c0", "person0"));
+    let right = ("person0", "person0~3f2a");
+    let wrong = ("person0~17c0", "person0");
     assert_eq!(broken_by([right, right]), None);
     assert_eq!(broken_by([right, wrong]), Some(Guarantee::P5));
 }
@@ -211,7 +214,8 @@ fn p5_hosts_decide_a_contested_name_alike() {
 #[test]
 fn p6_only_the_owner_of_an_epoch_commits_under_it() {
     let mut script = Script::new();
-    let (first, second) = ((0, 1), (1, 1));
+    let first = (0, 1);
+    let second = (1, 1);
     assert_eq!(script.history.on_taken(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(0, first, Epoch(1)), Ok(()));
     assert_eq!(broken(script.history.on_commit(0, second, Epoch(1))), Some(Guarantee::P6));
@@ -222,7 +226,8 @@ fn p6_only_the_owner_of_an_epoch_commits_under_it() {
 #[test]
 fn p6_a_deposed_primary_never_commits() {
     let mut script = Script::new();
-    let (first, second) = ((0, 1), (1, 1));
+    let first = (0, 1);
+    let second = (1, 1);
     assert_eq!(script.history.on_taken(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_commit(0, first, Epoch(1)), Ok(()));
     assert_eq!(script.history.on_taken(0, second, Epoch(2)), Ok(()));

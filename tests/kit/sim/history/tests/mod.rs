@@ -80,7 +80,8 @@ impl Script {
                 Payload::Set(Set { setting: Setting::Like, subject, value: Value::Off })
             }
             UserOp::Edit { post, text } => {
-                let (post, text) = (self.post_id(post), Some(text.parse().unwrap()));
+                let post = self.post_id(post);
+                let text = Some(text.parse().unwrap());
                 Payload::Revision(Revision { post, text, presentation: None })
             }
             UserOp::Delete(post) => {
@@ -92,7 +93,8 @@ impl Script {
             }
         };
         let id = EntryId { origin: origin(), seq: Seq(seq) };
-        let (hlc, user) = (Hlc(self.clock), self.user(person));
+        let hlc = Hlc(self.clock);
+        let user = self.user(person);
         Entry { id, hlc, user, request: asked.id.clone(), after: VersionVector::new(), payload: op }
     }
 
@@ -115,7 +117,8 @@ impl Script {
     }
 
     fn written(&self, person: usize, entry: &Entry) -> Written {
-        let (user, name) = (self.user(person), self.history.people[person].name.clone());
+        let user = self.user(person);
+        let name = self.history.people[person].name.clone();
         let accepted = Accepted { entry: entry.id, hlc: entry.hlc, user, name };
         Written { accepted, copies: 2, ack: AckLevel::Peer, host: "host1".parse().unwrap() }
     }
@@ -134,7 +137,8 @@ impl Script {
     fn shown(&self, person: usize, entry: &Entry) -> ShownPost {
         let Payload::Post(Post { text, .. }) = &entry.payload else { panic!("not a post: {entry:?}") };
         let timestamp = Timestamp { hlc: entry.hlc, origin: entry.id.origin };
-        let (author, text) = (self.history.people[person].name.clone(), text.to_string());
+        let author = self.history.people[person].name.clone();
+        let text = text.to_string();
         ShownPost {
             id: entry.request.clone(),
             author,

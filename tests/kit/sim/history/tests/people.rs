@@ -150,7 +150,8 @@ fn post_and_reply() -> (Script, ShownPost, ShownPost) {
     script.write(1, "join", UserOp::Join(0), 1);
     let a = script.write(0, "a", post("a"), 2);
     let b = script.write(0, "b", post("b re:a"), 3);
-    let (a, b) = (script.shown(0, &a), script.shown(0, &b));
+    let a = script.shown(0, &a);
+    let b = script.shown(0, &b);
     (script, a, b)
 }
 
