@@ -480,4 +480,6 @@ pub struct Collection {
     pub items: Vec<Reference>,
     /// The claimed size of the whole collection.
     pub total: Option<u64>,
+    /// Whether its owner lets others see its members, although it lists none. Only Gaggle says so.
+    pub is_discoverable: bool,
 }

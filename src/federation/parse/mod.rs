@@ -156,5 +156,6 @@ fn collection(value: &Value) -> Collection {
         next: value.link("next"),
         items: items.filter_map(|item| reference(item).ok()).take(PAGE_ITEMS_MAX).collect(),
         total: value.number("totalItems"),
+        is_discoverable: value.flag("discoverable"),
     }
 }

@@ -20,7 +20,8 @@ use gaggle_engine::wire::peer::PeerHello;
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, Keyring, Link, NodeEndpoint};
 
-/// The interval at which the folder of public keys is checked. A key that is removed or replaced stops working within this time.
+/// The interval at which the folder of public keys is checked. A key that is removed stops working within this time, and
+/// one that is overwritten in place within four times as long.
 const KEYS_PAUSE: Duration = Duration::from_millis(500);
 /// At every so many checks, its files are checked too, because overwriting one does not change the folder.
 const FILE_ROUNDS: u64 = 4;

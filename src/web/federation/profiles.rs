@@ -63,7 +63,9 @@ pub(super) async fn refresh(site: &Site, uri: &Url, profile: &Profile) -> ApiRes
 /// and Misskey responds with 403.
 fn is_hidden(collection: &ApiResult<Collection>) -> Option<bool> {
     match collection {
-        Ok(collection) => Some(collection.first.is_none() && collection.items.is_empty()),
+        Ok(collection) => {
+            Some(!collection.is_discoverable && collection.first.is_none() && collection.items.is_empty())
+        }
         Err(error) => (!is_transient(error) && !error.is_not_found()).then_some(true),
     }
 }

@@ -183,13 +183,19 @@ async fn collection(
     let id = site.collection(user, &name);
     let by = format!("~{user}");
     let before = parts.uri.query().and_then(|query| query.strip_prefix("before=")).map(|id| id.parse().ok().map(Hlc));
+    // These collections have only a count. Another Gaggle may show the follows that it knows, unless the user hides them.
+    let follows = |count: u32| {
+        let mut collection = outgoing::ordered_collection(&id, count.into(), None);
+        collection["discoverable"] = profile.hides_follows.is_none().into();
+        respond(collection)
+    };
     let (timeline, before) = match (name.as_str(), before) {
-        ("followers", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.followers.into(), None))),
+        ("followers", _) => return Ok(follows(profile.followers)),
         (followers::PARTIAL, _) => {
             let signer = fetchers::identify(site, &parts, &signer::parse(site, &parts, &[])?).await?;
             return followers::partial(site, user, &signer).await.map(respond);
         }
-        ("following", _) => return Ok(respond(outgoing::ordered_collection(&id, profile.following.into(), None))),
+        ("following", _) => return Ok(follows(profile.following)),
         ("outbox", None) => {
             return Ok(respond(outgoing::ordered_collection(
                 &id,

@@ -172,6 +172,11 @@ async fn users_edit_profiles_mute_block_and_manage_devices() {
     assert_eq!(lines(&cluster, "bob", &["timeline"]).await.len(), 1);
     lines(&cluster, "bob", &["block", "ann"]).await;
     assert_eq!(run(&cluster, "ann", &["join", "bob"]).await.status, Some(5));
+    lines(&cluster, "bob", &["unblock", "ann"]).await;
+    run(&cluster, "ann", &["join", "bob"]).await;
+    lines(&cluster, "bob", &["block", "ann"]).await;
+    assert!(run(&cluster, "bob", &["unblock", "ann"]).await.err.contains("ann follows you again"));
+    lines(&cluster, "bob", &["block", "ann"]).await;
 
     // Another machine is another folder of profiles.
     let code = lines(&cluster, "ann", &["device", "add"]).await[0]["code"].as_str().unwrap().to_owned();

@@ -89,6 +89,10 @@ fn accounts_show_what_mastodon_shows(Neighbours { ann, dot, near, .. }: &Neighbo
     assert_eq!(fetch_status(ann, &local["uri"]), 404);
     ann.call("PATCH", "/api/v1/profile", "", &json!({"attribution_domains": ["blog.example"]}));
     assert_eq!(near.fetch(&uri(ann))["attributionDomains"], json!(["blog.example"]));
+    for hides in [true, false] {
+        ann.call("PATCH", "/api/v1/profile", "", &json!({"hide_collections": hides}));
+        assert_eq!(near.fetch(&near.fetch(&uri(ann))["followers"])["discoverable"], !hides);
+    }
     near.actor("gus", json!({"name": "Gus"}));
     let id = id_of(dot, &near.handle("gus"));
     near.act("gus", "Update", &near.actor("gus", json!({"name": "Gus", "suspended": true})));
@@ -133,11 +137,15 @@ async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
 
 fn a_quote_is_approved_and_revoked(Neighbours { ann, near, far, .. }: &Neighbours) {
     let note = near.note("bob", "quote me", json!({"interactionPolicy": {"canQuote": {"automaticApproval": PUBLIC}}}));
+    let unasked = json!({"status": "about him", "visibility": "private", "quoted_status_id": copy(ann, &note)["id"]});
+    assert_eq!(send(ann, "statuses", unasked)["quote"]["state"], "pending");
+    // The first request that Bob gets is that of a post which he may read.
+    let mention = format!("look, @{}", near.handle("bob"));
     for visibility in ["private", "public"] {
         let own = send(
             ann,
             "statuses",
-            json!({"status": "look", "visibility": visibility, "quoted_status_id": copy(ann, &note)["id"]}),
+            json!({"status": mention, "visibility": visibility, "quoted_status_id": copy(ann, &note)["id"]}),
         );
         let request = near.take("QuoteRequest");
         assert_eq!(request["instrument"]["id"], own["uri"]);

@@ -222,9 +222,10 @@ impl UserCommand for Block {
             self.arguments.set(session, Collection::Block, "blocked").await?;
             let found = session.client().relationships(vec![name.clone()]).await.unwrap_or_default();
             if found.iter().any(|other| other.incoming == FollowState::Following) {
-                session
-                    .output()
-                    .aside(&format!("{name} follows you again; to end that, run `gaggle followers remove {name}`"));
+                session.output().notice(
+                    "follows-again",
+                    &format!("{name} follows you again; to end that, run `gaggle followers remove {name}`"),
+                );
             }
             return Ok(());
         }

@@ -99,7 +99,11 @@ impl Node {
         }
         // Attached profiles have their preferences, which only gateways may read.
         let wants_accounts = terms.is_some_and(|terms| terms.with_accounts.is_some());
-        if (is_import || wants_accounts || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
+        if wants_accounts && !self.sessions.is_operator(client) {
+            let message = "only processes of the cluster may send requests for another user";
+            return Err(Refusal::new(ErrorCode::NotOperator, message));
+        }
+        if (is_import || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
             let message =
                 "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));

@@ -132,13 +132,7 @@ fn has_readers(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Outgoing)
 fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Option<Outgoing> {
     let federated = post.extension.federated.as_ref().filter(|federated| federated.remote.is_none())?;
     let to: Vec<UserId> = match &post.extension.audience {
-        Some(audience) => {
-            // The author of a quoted post has seen a followers-only quote in the request for approval.
-            let quoted = post.extension.quote.iter().filter(|quoted| {
-                audience.visibility == Visibility::Private && consent::takes_quote_requests(cx.rows, quoted)
-            });
-            audience.named().chain(quoted.map(|quoted| quoted.author)).collect()
-        }
+        Some(audience) => audience.recipients.clone(),
         None => {
             let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| other.author);
             let earlier = if let Activity::Update(id) | Activity::Delete(id) = &activity {

@@ -42,7 +42,6 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::consent::Stamps;
 use gaggle_protocol::model::delivery::Recipient;
 use gaggle_protocol::model::federation::{Activity, Forward, Outgoing, Page, Toggle};
 use gaggle_protocol::model::payload::Kind;
@@ -318,7 +317,7 @@ fn corrects_later_object(rows: &dyn Rows, Outgoing { actor, activity, .. }: &Out
 /// A blocked or suspended account gets nothing new, but its server must still remove what it has.
 fn may_get(
     view: View<'_>,
-    Outgoing { actor, activity, to, .. }: &Outgoing,
+    Outgoing { actor, activity, .. }: &Outgoing,
     user: UserId,
     is_active: impl Fn() -> bool,
 ) -> bool {
@@ -331,14 +330,13 @@ fn may_get(
         | Activity::QuoteRequest(post)
         | Activity::Toggle(_, Toggle::Boost(post)) => {
             is_active()
-                && (viewer.may_know_post(post) || (to.contains(&user) && is_for_approver(rows, activity, user)))
+                && viewer.may_know_post(post)
                 && !is_for_predecessor(rows, user, post)
                 && !blocks::is_blocking(view.unbounded(), *actor, user)
         }
         Activity::Forward(Forward { post, is_delete, .. }, _) => {
             (*is_delete || is_active()) && remote::server_of(rows, user) != remote::server_of(rows, post.author)
         }
-        Activity::Delete(post) if to.contains(&user) && is_for_followers(rows, post) => true,
         // This site does not know who follows a remote account.
         Activity::RevokeQuote(post) if names::is_remote(rows, post.author) && is_for_followers(rows, post) => true,
         Activity::Delete(post) | Activity::RevokeQuote(post) | Activity::Undo(_, Toggle::Boost(post)) => {
@@ -358,15 +356,6 @@ fn may_get(
 
 fn is_for_followers(rows: &dyn Rows, post: &PostId) -> bool {
     posts::audience(rows, post).is_some_and(|audience| audience.visibility == Visibility::Private)
-}
-
-/// Whether an activity asks an account to approve a followers-only quote, or edits one that it has approved.
-fn is_for_approver(rows: &dyn Rows, activity: &Activity, user: UserId) -> bool {
-    if let Activity::Update(post) = activity {
-        let stamps = remote::value(rows, user, Collection::Stamps, &RecordKey::Post(post.clone())).get::<Stamps>();
-        return stamps.is_some_and(|stamps| stamps.quote.is_some());
-    }
-    matches!(activity, Activity::QuoteRequest(post) if is_for_followers(rows, post))
 }
 
 /// The timestamp of a post, also of a deleted one. No former follower has had a post that this host does not know.

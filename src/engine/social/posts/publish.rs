@@ -207,7 +207,14 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
                 .iter()
                 .map(move |federated| build!(PostExtension { federated: federated.clone(), ..extension.clone() }))
         };
-        marks.flat_map(with_federated).map(|extension| stored(request, visibility, extension)).collect::<Vec<_>>()
+        // A deleted post no longer says whether it was stored before version 16, and so without its app.
+        let with_apps =
+            |extension: PostExtension| [build!(PostExtension { app: None, ..extension.clone() }), extension];
+        marks
+            .flat_map(with_federated)
+            .flat_map(with_apps)
+            .map(|extension| stored(request, visibility, extension))
+            .collect::<Vec<_>>()
     };
     let Some(audience) = Post::audience_in(subject) else {
         let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);

@@ -69,6 +69,8 @@ pub(super) fn is_pending(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> 
     let needs_stamp = match quote.details.remote() {
         // Between two servers without FEP-044f, no stamp will ever come.
         Some(content) => content.asks_consent.is_some_and(|asks| asks || rule.is_some()),
+        // The request for a stamp shows the quote, so it goes only to an author who may read that. It may never be sent.
+        None if quote.details.audience.is_some() => rule.is_some(),
         None => rule.is_some_and(|rule| {
             !rule.manual.is_empty() && !includes(rows, &rule.automatic, quoted.author, quote.details.user)
         }),
