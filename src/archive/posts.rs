@@ -282,8 +282,8 @@ impl<D: Destination> Writer<'_, D> {
 
     /// Uploads the extracted file of an attachment.
     async fn upload(&mut self, media: &OldMedia, file: &Path) -> Result<Attachment, UploadError> {
-        let description: String = printable(&media.description).chars().take(limits::DESCRIPTION_CHARS_MAX).collect();
-        if media.description.chars().count() > limits::DESCRIPTION_CHARS_MAX {
+        let description: String = printable(&media.description).chars().take(self.limit.description_chars()).collect();
+        if media.description.chars().count() > self.limit.description_chars() {
             self.report.note("an alt text was shortened", &description);
         }
         let description = Some(description).filter(|text| !text.trim().is_empty());

@@ -4,7 +4,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::old_post::OldPost;
 use gaggle_base::limits;
-use gaggle_client::text::TextLimit;
+use gaggle_client::text::{Part, Syntax, TextLimit};
 
 /// The posts that one text may become. A long content warning, which each repeats, leaves little room.
 const PARTS_MAX: usize = 200;
@@ -33,8 +33,14 @@ pub(super) fn part_uri(uri: &str, index: usize) -> String {
     if index == 0 { uri.to_owned() } else { format!("{uri}/part-{}", index + 1) }
 }
 
+/// The number of mentions and hashtags in a text.
+fn topics(text: &str) -> usize {
+    Syntax::Second.parts(text).iter().filter(|part| matches!(part, Part::Hashtag(_) | Part::Mention(_))).count()
+}
+
 fn parts<'a>(text: &'a str, warning: &str, limit: TextLimit, stored: &[String]) -> Option<Vec<&'a str>> {
-    let fits = |part: &str| limit.check(part, if warning.trim().is_empty() { "" } else { warning }).is_ok();
+    let warning = if warning.trim().is_empty() { "" } else { warning };
+    let fits = |part: &str| limit.check(part, warning).is_ok() && topics(part) <= limits::POST_TOPICS_MAX;
     let mut parts = Vec::new();
     let mut rest = text.trim();
     for part in stored {

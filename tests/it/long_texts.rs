@@ -251,10 +251,19 @@ fn forty_long_posts_load(ann: &App) {
     }
     let written = texts(&Vec::from_iter(thread[1..].iter().rev().cloned()));
     assert!(texts(&list(ann, "timelines/home?limit=40")) == written && texts(&own_posts(ann)) == written);
-    assert_eq!(list(&bob, "notifications?limit=40").len(), 40);
+    let notified = Vec::from_iter(list(&bob, "notifications?limit=40").iter().map(|one| one["status"].clone()));
+    assert!(texts(&notified) == written);
     for (post, part) in [(&thread[0], "descendants"), (&thread[40], "ancestors")] {
         assert_eq!(bob.get(&status(post, "/context"))[part].as_array().unwrap().len(), 40, "{part}");
     }
+    // These exceed a frame.
+    for number in 40..150 {
+        thread.push(send(ann, "statuses", json!({"status": longest("on"), "in_reply_to_id": thread[number]["id"]})));
+    }
+    let context = bob.get(&status(&thread[140], "/context"));
+    assert_eq!(each(&context["ancestors"], "/id").pop().unwrap(), thread[139]["id"]);
+    assert_eq!(context["descendants"][0]["id"], thread[141]["id"]);
+    assert!(list(&bob, "timelines/public?min_id=1&only_media=true").is_empty());
 }
 
 fn documents_have_100_kb(ann: &App) {
@@ -296,6 +305,9 @@ async fn what_keeps_to_the_advertised_limits_is_accepted() {
         documents_have_100_kb(&ann);
         emoji_keep_their_capitals(&ann);
         forty_long_posts_load(&ann);
+        let tagged =
+            json!({"orderedItems": [create(1, "as:Public", &"a long way to the next #tag ".repeat(60), &json!({}))]});
+        check_counts(&import(&ann, "", &zip(&vec![("outbox.json", tagged.to_string().into())])), [1, 0, 0]);
         profiles_have_the_advertised_room(&ann);
     });
 }

@@ -211,7 +211,7 @@ impl Record {
     }
 
     /// Whether a process before version 16 rejects its value for its size.
-    fn is_large(&self) -> bool {
+    pub(crate) fn is_large(&self) -> bool {
         let has_large_text = |ScheduledPost { post, .. }| {
             post.text.is_large()
                 || post.presentation.and_then(|options| options.warning).is_some_and(|text| text.is_large())

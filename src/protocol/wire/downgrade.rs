@@ -163,6 +163,12 @@ fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
                 *change = Change { attachments: None, ..change.requested() };
             }
         }
+        // A client does not look into a typed value, so its size is no reason to leave it out.
+        Payload::Record(record) if record.is_large() && record.collection.since().max(VERSION_7) <= version => {
+            if let Value::Text(text) = &mut record.value {
+                keep_start(text, None);
+            }
+        }
         Payload::Record(record) if record.since() > version => return None,
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {}
     }
@@ -175,6 +181,16 @@ mod tests {
     use crate::order::Timestamp;
     use gaggle_base::id::VersionVector;
     use gaggle_base::time::Hlc;
+
+    #[test]
+    fn a_released_client_exports_a_long_document() {
+        use crate::model::record::{Record, RecordKey};
+        let key = RecordKey::Tag("about".parse().unwrap());
+        let record =
+            Record::from_parts(crate::model::collection::Collection::SiteSetting, key, Value::Typed(vec![0; 7_000]));
+        assert_eq!(record.since(), LONG_TEXTS);
+        assert_eq!(fit_payload(Payload::Record(record.clone()), VERSION_14), Some(Payload::Record(record)));
+    }
 
     #[test]
     fn a_released_client_pages_past_the_notices_that_it_cannot_decode() {

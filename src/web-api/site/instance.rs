@@ -9,7 +9,7 @@ use gaggle_base::topology::{Readers, Registration};
 use gaggle_client::v2::admin_model::SiteInfo;
 use gaggle_client::v2::{Query, operator_id, reads};
 use gaggle_media as media;
-use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, account};
+use gaggle_web::entities::account::{FIELDS_MAX, account};
 use gaggle_web::entities::attachment::original_url;
 use gaggle_web::entities::{emoji, site};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -62,22 +62,19 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
     let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
     let post_limit = visitor.gateway.post_limit().await;
-    // Until all hosts are upgraded, entries have less space.
-    let is_upgraded = post_limit != gaggle_client::text::TextLimit::default();
-    let description_chars = if is_upgraded { limits::DESCRIPTION_CHARS_MAX } else { 1_000 };
     json!({
         "urls": {"streaming": stream_url(base), "status": null, "about": about, "privacy_policy": about, "terms_of_service": terms},
         "vapid": {"public_key": push_key},
         "accounts": {
             "max_display_name_length": limits::DISPLAY_NAME_CHARS_MAX,
             "max_note_length": limits::ABOUT_CHARS_MAX,
-            "max_avatar_description_length": description_chars,
-            "max_header_description_length": description_chars,
+            "max_avatar_description_length": post_limit.description_chars(),
+            "max_header_description_length": post_limit.description_chars(),
             "max_featured_tags": gaggle_base::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
-            "profile_field_name_limit": FIELD_CHARS_MAX,
-            "profile_field_value_limit": FIELD_CHARS_MAX,
+            "profile_field_name_limit": post_limit.field_chars(),
+            "profile_field_value_limit": post_limit.field_chars(),
         },
         "statuses": {
             "max_characters": post_limit.chars,
@@ -86,7 +83,7 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
         },
         "media_attachments": {
             "supported_mime_types": media::ACCEPTED_TYPES,
-            "description_limit": description_chars,
+            "description_limit": post_limit.description_chars(),
             // Android apps read these as 32-bit integers, and cannot log in if one is larger.
             "image_size_limit": i32::try_from(files.picture_bytes).unwrap_or(i32::MAX),
             "image_matrix_limit": i32::try_from(files.picture_pixels).unwrap_or(i32::MAX),

@@ -54,7 +54,8 @@ impl ExtraParams {
             fields: fields.unwrap_or_else(|| before.fields.clone()),
         };
         let value = Value::of(&extras);
-        let max = limits::PROFILE_EXTRAS_BYTES_MAX;
+        let has_long_texts = caller.client.supports(gaggle_base::capability::LONG_TEXTS).await?;
+        let max = if has_long_texts { limits::PROFILE_EXTRAS_BYTES_MAX } else { limits::LARGE_RECORD_BYTES_MAX };
         if matches!(&value, Value::Typed(bytes) if bytes.len() > max) {
             return Err(ApiError::invalid(format!(
                 "Descriptions, domains and fields can have at most {max} bytes in all"

@@ -63,17 +63,26 @@ pub(crate) trait HasTexts {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>);
 }
 
-/// The response with its longest parts shortened, until the others fit.
+/// The response with its longest remote parts and its last local ones shortened, until the others fit.
 pub(crate) fn fit<T: HasTexts>(mut response: T) -> T {
     let mut parts = Vec::new();
     response.collect(&mut parts);
-    let mut parts = Vec::from_iter(parts.into_iter().map(|part| (part.bytes(), part)));
+    let sized = parts.into_iter().map(|part| (part.bytes(), part));
+    let (mut parts, local): (Vec<_>, Vec<_>) =
+        sized.partition(|(_, part)| matches!(part, Part::Post(_) | Part::Profile(_)));
     let mut left: usize = parts.iter().map(|(bytes, _)| bytes).sum();
     parts.sort_by_key(|(bytes, _)| Reverse(*bytes));
     for (bytes, mut part) in parts {
         if left > limits::ANSWER_BYTES_MAX {
             part.shorten();
             left -= bytes;
+        }
+    }
+    // A gateway reads more items than it shows, so the first ones stay whole.
+    for (bytes, mut part) in local {
+        left += bytes;
+        if left > 2 * limits::ANSWER_BYTES_MAX {
+            part.shorten();
         }
     }
     response

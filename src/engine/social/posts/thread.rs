@@ -29,8 +29,11 @@ use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 /// After so many replies beyond their authors' shares, the index by author is cheaper than scanning on.
 const SKIPS_WITH_INDEX: usize = 32;
 
-/// The thread of a post, the oldest first. If it does not fit, the ancestors come first and then authors take turns, so
-/// that nobody fills a thread alone. Accounts that the viewer hides take no space.
+/// So many posts above and below the opened one come first, so that a reader can move on through a thread of long posts.
+const NEAREST: usize = 8;
+
+/// The thread of a post, the oldest first. If it does not fit, the nearest ancestors come first and then authors take
+/// turns, so that nobody fills a thread alone. Accounts that the viewer hides take no space.
 pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<QueryResponse, Refusal> {
     read_below(viewer, post, usize::MAX, limit)
 }
@@ -90,7 +93,11 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
             }
         }
     }
-    let in_turn = above.into_iter().chain(below.into_iter().map(|(_, reply)| reply));
+    let mut in_turn = Vec::from_iter(above.into_iter().rev());
+    let farther = in_turn.split_off(in_turn.len().min(NEAREST));
+    let mut replies = below.into_iter().map(|(_, reply)| reply);
+    in_turn.extend(replies.by_ref().take(NEAREST));
+    let in_turn = in_turn.into_iter().chain(farther).chain(replies);
     let mut response = timelines::first_that_fit(&mut Reader::new(viewer, Filter::Nothing), in_turn, limit);
     if let QueryResponse::Posts { posts, .. } = &mut response {
         bridge_gaps(posts, &parents);

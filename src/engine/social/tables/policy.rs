@@ -201,6 +201,8 @@ pub(crate) fn check(record: &Record, owner: UserId) -> Result<(), &'static str> 
     };
     let value_fits = match (&record.value, policy.value) {
         (Value::Off, _) | (Value::On, ValueType::Toggle) => true,
+        // Admission counts the characters of a large bio.
+        (Value::Text(text), _) if text.is_large() => record.collection == Collection::About,
         (Value::Text(text), ValueType::Text(max)) => {
             let is_profile = Collection::PROFILE_TEXTS.iter().any(|(text, _)| *text == record.collection);
             text.as_str().chars().count() <= if is_profile { CODE_POINTS_PER_CHAR * max } else { max }

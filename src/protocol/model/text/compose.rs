@@ -76,12 +76,30 @@ impl TextLimit {
         if version >= gaggle_base::capability::LONG_TEXTS { self } else { Self::default() }
     }
 
+    /// Whether it is the limit of a cluster that has long texts.
+    #[doc(hidden)]
+    pub fn has_long_texts(self) -> bool {
+        self != Self::default()
+    }
+
+    /// The most characters of an alt text in a cluster with this limit.
+    #[doc(hidden)]
+    pub fn description_chars(self) -> usize {
+        if self.has_long_texts() { limits::DESCRIPTION_CHARS_MAX } else { 1_000 }
+    }
+
+    /// The most characters of a profile field in a cluster with this limit.
+    #[doc(hidden)]
+    pub fn field_chars(self) -> usize {
+        if self.has_long_texts() { limits::FIELD_CHARS_MAX } else { 100 }
+    }
+
     /// The limit for an edit of this post. One that was written under a higher setting keeps all the space that a site
     /// can give, so that adding a missing word never fails.
     #[doc(hidden)]
     #[must_use]
     pub fn for_edit_of(self, text: &str, warning: &str) -> Self {
-        let is_older = self != Self::default() && self.check(text, warning).is_err();
+        let is_older = self.has_long_texts() && self.check(text, warning).is_err();
         if is_older { Self::of_site(Some(limits::LONG_POST_CHARS_MAX)) } else { self }
     }
 
