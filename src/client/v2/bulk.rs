@@ -1,5 +1,6 @@
 //! Orders, runs and undoes bulk actions. Only operators and processes of the cluster may do that.
 
+use super::compat::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::convert::to_usize;
@@ -46,9 +47,8 @@ impl Client {
     pub async fn count_follows(&self, accounts: &[UserId]) -> Result<Option<FollowCounts>, ClientError> {
         let mut sum = FollowCounts::default();
         for part in accounts.chunks(PARTS_AT_ONCE * to_usize(PART_ACCOUNTS)) {
-            let counts = match self.read(reads::standing::follow_counts(part.to_vec())).await {
-                Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => return Ok(None),
-                counts => counts?,
+            let Some(counts) = if_upgraded(self.read(reads::standing::follow_counts(part.to_vec())).await)? else {
+                return Ok(None);
             };
             sum.following += counts.following;
             sum.remote_following += counts.remote_following;

@@ -1,5 +1,6 @@
 //! Calls about the cluster itself: its health, and the records that only its processes and operators may use.
 
+use super::compat::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use crate::handle;
@@ -19,11 +20,9 @@ impl handle::Client {
         let take = |response| {
             if let Response::Health(status, health) = response { Some((*status, health)) } else { None }
         };
-        match self.call(RequestBody::Health, self.deadline(), take).await {
-            Err(ClientError::Refused(error)) if error.code.may_need_upgrade() => {
-                Ok((self.status().await?, ClusterHealth::default()))
-            }
-            result => result,
+        match if_upgraded(self.call(RequestBody::Health, self.deadline(), take).await)? {
+            Some(both) => Ok(both),
+            None => Ok((self.status().await?, ClusterHealth::default())),
         }
     }
 }

@@ -154,7 +154,6 @@ function TestAlerts() {
   </form>`;
 }
 
-/** The page. */
 /** The length of posts, which admins look for among the settings of the site. */
 export function PostLength() {
   const [loaded] = useLoaded(CONFIG);
@@ -162,6 +161,7 @@ export function PostLength() {
   return loaded && html`<${Group} id="posts" fields=${fields} loaded=${loaded} />`;
 }
 
+/** The page. */
 export default function Config() {
   const [loaded, , error] = useLoaded(CONFIG);
   const isFederating = useSignal(federates);
