@@ -45,11 +45,12 @@ pub fn is_archive(file: &File) -> bool {
 pub async fn import(
     client: &Client,
     destination: &impl Destination,
-    (file, options): (File, Options),
+    file: File,
+    options: Options,
     report: &mut Report,
 ) -> Result<(), Error> {
     match Format::of(&file) {
-        Some(format) => posts::import(client, destination, (file, format, options), report).await,
+        Some(format) => posts::import(client, destination, file, format, options, report).await,
         None => lists::import(client, destination, list_file::read(file, &options)?, report).await,
     }
 }

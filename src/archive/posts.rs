@@ -36,7 +36,9 @@ const MISSING: &str = "it is not in the archive";
 pub(super) async fn import(
     client: &Client,
     destination: &impl Destination,
-    (file, format, options): (File, Format, Options),
+    file: File,
+    format: Format,
+    options: Options,
     report: &mut Report,
 ) -> Result<(), Error> {
     let me = client.profile(None).await?;

@@ -202,7 +202,7 @@ impl QueryRequest {
             }
             Query::MediaUsage(now) => QueryResponse::Value(Value::of(&uploads::usage(rows, user, *now))),
             Query::Jobs(scanned, now) => QueryResponse::Value(Value::of(&tasks::read(view, user, scanned, *now)?)),
-            Query::AccountRecord(owner, collection, key) => tasks::record(view, user, (*owner, *collection, key))?,
+            Query::AccountRecord(owner, collection, key) => tasks::record(view, user, *owner, *collection, key)?,
             Query::Admin(query) => admin::read(view, user, query)?,
             Query::Federation(query) => federation::reads::read(view, user, query)?,
             Query::Standing(query) => self.evaluate_standing(view, user, query)?,

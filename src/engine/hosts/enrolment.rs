@@ -35,7 +35,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
     let enrolled = list::<Member>(cx.view()).into_iter().map(|stored| stored.value);
     let mut roster = Roster::new(enrolled, list::<Removal>(cx.view()).into_iter().map(|stored| stored.key));
     roster.relocations.extend(list::<Relocation>(cx.view()).into_iter().map(|stored| stored.value));
-    check(&roster, (cx.user, &grant), &member, cx.wall.0)?;
+    check(&roster, cx.user, &grant, &member, cx.wall.0)?;
     check_origins(&roster, &member, cx.held.len())?;
     Ok(record)
 }
@@ -51,12 +51,7 @@ pub(super) fn check_origins(roster: &Roster, member: &Member, origins: usize) ->
 }
 
 /// Decides whether a token lets a machine enrol at the time `now`. The same machine may repeat its enrolment.
-pub(super) fn check(
-    roster: &Roster,
-    (token, grant): (UserId, &Grant),
-    member: &Member,
-    now: u64,
-) -> Result<(), Refusal> {
+pub(super) fn check(roster: &Roster, token: UserId, grant: &Grant, member: &Member, now: u64) -> Result<(), Refusal> {
     let reject = |problem: &str| Err(Refusal::new(ErrorCode::NotInvited, format!("this token {problem}")));
     if (member.token, member.founder, member.name, member.issued)
         != (Some(token), grant.founder, grant.name, grant.issued)

@@ -34,7 +34,7 @@ fn grant(number: u8) -> Grant {
 }
 
 fn enrol(roster: &Roster, used: u8, member: &Member, now: u64) -> Result<(), String> {
-    check(roster, (token(used), &grant(used)), member, now).map_err(|error| error.to_string())
+    check(roster, token(used), &grant(used), member, now).map_err(|error| error.to_string())
 }
 
 fn fact() -> impl Strategy<Value = Roster> {

@@ -180,5 +180,5 @@ fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) ->
     });
     is_new
         && (lifetime == Lifetime::Permanent || !request_age::forgotten(&id, trim))
-        && !cutoff::is_void(replica, trim, (user, &id), row)
+        && !cutoff::is_void(replica, trim, user, &id, row)
 }

@@ -73,7 +73,8 @@ impl Scope {
 pub(super) fn is_void<P: Payload>(
     rows: &dyn Rows,
     trim: Hlc,
-    (user, id): (UserId, &RequestId),
+    user: UserId,
+    id: &RequestId,
     row: &RequestRow<P>,
 ) -> bool {
     // Only ids in the millisecond at the trim need the lookup. Earlier ones are forgotten, and no cutoff is later.

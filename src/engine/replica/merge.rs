@@ -51,7 +51,7 @@ pub(crate) fn merge<P: Payload>(
 ) {
     let Some(other) = erasure::remainder(rows, id, other) else { return };
     let lifetime = other.lifetime();
-    if (other.is_forgettable() && request_age::forgotten(id, trim)) || cutoff::is_void(rows, trim, (user, id), &other) {
+    if (other.is_forgettable() && request_age::forgotten(id, trim)) || cutoff::is_void(rows, trim, user, id, &other) {
         return;
     }
     let scope = other.payload.as_ref().and_then(P::cutoff_scope);

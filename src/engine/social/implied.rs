@@ -148,7 +148,7 @@ pub(crate) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
     let may_hold = !cx.is_remote() && cx.version >= capability::ERASURE;
     let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
-    let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record((entry.id, entry.hlc), index, outgoing));
+    let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record(entry.id, entry.hlc, index, outgoing));
     let records = records.map(|(request, payload)| (operator_id(), request, payload));
     ended.chain(holds).chain(records).map(|(owner, request, payload)| Implied { owner, request, payload }).collect()
 }

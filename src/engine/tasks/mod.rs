@@ -62,7 +62,9 @@ pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) ->
 pub fn record(
     view: View<'_>,
     user: UserId,
-    (owner, collection, key): (UserId, Collection, &RecordKey),
+    owner: UserId,
+    collection: Collection,
+    key: &RecordKey,
 ) -> Result<QueryResponse, Refusal> {
     check_operator(user)?;
     Ok(QueryResponse::new_records(Vec::from_iter(list::item(view, owner, collection, key.clone())), None))

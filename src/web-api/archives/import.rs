@@ -65,7 +65,7 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
         let options = Options { name, list, visibility, scratch: scratch.path().to_owned() };
         let destination = InGateway { caller, sender };
         let mut report = Report::default();
-        let result = archive::import(&destination.caller.client, &destination, (file, options), &mut report).await;
+        let result = archive::import(&destination.caller.client, &destination, file, options, &mut report).await;
         destination.caller.me().into_iter().for_each(|me| destination.caller.gateway.forget(&me.name));
         drop((permit, scratch));
         let error = result.err().map(|error| error.to_string());

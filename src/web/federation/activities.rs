@@ -186,7 +186,7 @@ pub(super) async fn post(
         let local = named.filter_map(|uri| Object::of_local_uri(site.base(), uri.as_str())?.into_account());
         known.add_accounts(local.take(limits::POST_RECIPIENTS_MAX));
     }
-    posts::store(fetcher, author, (note, known), via).await.map(|()| Applied::Done)
+    posts::store(fetcher, author, note, known, via).await.map(|()| Applied::Done)
 }
 
 /// The post that an activity boosts. A group announces the activities of its members.

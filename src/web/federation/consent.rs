@@ -55,7 +55,7 @@ pub(super) async fn decide(
     if let Some(mut note) = note.filter(|note| note.author == request.actor) {
         note.quote.get_or_insert_with(|| object.clone());
         let known = posts::references(site, &note).await?;
-        unless_permanent(posts::store(fetcher, sender, (&note, known), Via::QuoteRequest).await)?;
+        unless_permanent(posts::store(fetcher, sender, &note, known, Via::QuoteRequest).await)?;
     }
     let stamp = match posts::stored(site, quoting).await?.filter(|quote| quote.author == sender.user) {
         Some(quote) => approved_quote(site, &quote)

@@ -61,7 +61,8 @@ pub(super) enum Via {
 pub(super) fn of(
     site: &Site,
     author: &Remote,
-    (note, known): (&Note, References),
+    note: &Note,
+    known: References,
     via: Via,
 ) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
     let (arrival, update) = match via {

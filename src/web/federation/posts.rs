@@ -67,7 +67,7 @@ pub(super) async fn fetch(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiResult<Not
 pub(super) async fn store_fetched(fetcher: &mut Fetcher<'_>, note: &Note) -> ApiResult<PostId> {
     let author = accounts::find(fetcher, &note.author).await?;
     let references = references(fetcher.site, note).await?;
-    Box::pin(store(fetcher, &author, (note, references), Via::Fetch)).await?;
+    Box::pin(store(fetcher, &author, note, references, Via::Fetch)).await?;
     stored(fetcher.site, &note.id).await?.ok_or_else(ApiError::not_found)
 }
 
@@ -75,7 +75,8 @@ pub(super) async fn store_fetched(fetcher: &mut Fetcher<'_>, note: &Note) -> Api
 pub(super) async fn store(
     fetcher: &mut Fetcher<'_>,
     author: &Remote,
-    (note, mut known): (&Note, References),
+    note: &Note,
+    mut known: References,
     via: Via,
 ) -> ApiResult<()> {
     let site = fetcher.site;
@@ -201,7 +202,7 @@ async fn write(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, known: R
     if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }
-    let (draft, parts) = drafts::of(fetcher.site, author, (note, known), via)?;
+    let (draft, parts) = drafts::of(fetcher.site, author, note, known, via)?;
     accounts::store_parts(&author.client, parts).await?;
     Ok(author.client.receive(Received::Post(Box::new(draft))).await?)
 }

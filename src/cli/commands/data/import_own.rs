@@ -47,7 +47,7 @@ pub(crate) async fn run(session: &Session, file: File, options: Options) -> Resu
     let destination = ThroughGateway { session, uploader: OnceCell::new(), is_federating: OnceCell::new() };
     let mut report = Report::default();
     session.output().progress("reading the file");
-    let result = archive::import(session.client(), &destination, (file, options), &mut report).await;
+    let result = archive::import(session.client(), &destination, file, options, &mut report).await;
     session.output().progress("");
     let printed = if report.kind.is_empty() { Ok(()) } else { print(session.output(), &report) };
     let again = "run the same command again to continue";

@@ -38,13 +38,7 @@ fn problem(host: HostId) -> String {
 }
 
 impl Clones {
-    pub(crate) fn on_heard(
-        &mut self,
-        now: Instant,
-        (from, host): (ProcessId, HostId),
-        boot_id: u64,
-        out: &mut Outputs,
-    ) {
+    pub(crate) fn on_heard(&mut self, now: Instant, from: ProcessId, host: HostId, boot_id: u64, out: &mut Outputs) {
         let starts = self.starts.entry(from).or_default();
         let first = starts.iter().find(|start| start.boot_id == boot_id).map_or(now, |start| start.first);
         starts.retain(|start| start.boot_id != boot_id && now.since(start.last) < limits::CLONE_MEMORY);
@@ -76,7 +70,7 @@ mod tests {
         let mut out = Outputs::new();
         let mut alarms = 0;
         for (second, boot_id) in (0..).zip(boot_ids) {
-            clones.on_heard(at(second * 1_000).mono, (id("W2"), "b".parse().unwrap()), *boot_id, &mut out);
+            clones.on_heard(at(second * 1_000).mono, id("W2"), "b".parse().unwrap(), *boot_id, &mut out);
             alarms = clones.alarms(at(second * 1_000).mono).len();
         }
         (out.len(), alarms)

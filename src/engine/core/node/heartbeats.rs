@@ -149,7 +149,7 @@ impl Node {
             }
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
-            self.clones.on_heard(now.mono, (from, host), heartbeat.boot_id, out);
+            self.clones.on_heard(now.mono, from, host, heartbeat.boot_id, out);
             self.on_relay_heard(
                 now,
                 host,
@@ -167,7 +167,7 @@ impl Node {
     pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
         let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
         self.hearing.on_heartbeat(now, host, pulse.number, None);
-        self.clones.on_heard(now.mono, (from, host), boot_id, out);
+        self.clones.on_heard(now.mono, from, host, boot_id, out);
         self.on_relay_heard(now, host, boot_id, pulse);
         let is_relay = self.members.view(host).is_some_and(|view| view.record.relaying == Some(from));
         if is_relay && self.members.on_remote_relay(now.mono, host) == Changed::Yes {

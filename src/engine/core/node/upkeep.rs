@@ -29,7 +29,7 @@ impl Node {
             Upkeep::Handover(handover) => self.forward_handover(handover, out),
             Upkeep::CloneHeard(from, boot_id) => {
                 if let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) {
-                    self.clones.on_heard(now.mono, (from, host), boot_id, out);
+                    self.clones.on_heard(now.mono, from, host, boot_id, out);
                 }
             }
             Upkeep::Salvaged(writes) => {

@@ -42,7 +42,7 @@ impl Primary {
         }
         // Repairs must not use the disk's reserve.
         let finding = if self.is_writable() { finding } else { Finding::Unavailable };
-        self.repairs.on_response(now, (id, finding), &mut self.writer, out);
+        self.repairs.on_response(now, id, finding, &mut self.writer, out);
     }
 
     pub(crate) fn take_finished_repairs(&mut self, out: &mut Outputs) -> Vec<Finished> {

@@ -49,7 +49,7 @@ impl Primary {
         };
         // A retry was charged already.
         if let Some(bytes) = bytes.filter(|_| created > 0) {
-            self.budget.charge(now, (accepted.user, key), bytes + created * limits::ENTRY_COST);
+            self.budget.charge(now, accepted.user, key, bytes + created * limits::ENTRY_COST);
         }
         let is_acknowledged = self.progress.is_acknowledged(accepted.entry, level);
         let ack = PendingAck { client, number, accepted, level, is_act, result };

@@ -150,7 +150,8 @@ impl Repairs {
     pub(crate) fn on_response(
         &mut self,
         now: Instant,
-        (id, finding): (u64, Finding),
+        id: u64,
+        finding: Finding,
         writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {

@@ -40,7 +40,7 @@ impl PersonBudget {
     }
 
     /// Charges a stored write to its account, and blocks the key if that exceeds the quota.
-    pub(crate) fn charge(&mut self, now: Instant, (user, key): (UserId, PublicKey), bytes: u64) {
+    pub(crate) fn charge(&mut self, now: Instant, user: UserId, key: PublicKey, bytes: u64) {
         if let Err(wait) = self.bytes.charge(now, user, bytes) {
             self.refused.insert(key, now + wait);
             self.in_debt.extend(wait.checked_sub(DAY).map(|wait| (user, now + wait)));
@@ -63,11 +63,11 @@ mod tests {
         let [ann, bob] = [1, 2].map(|byte| UserId([byte; 16]));
         let keys = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
         let at = |seconds: u64| Instant::from_micros(seconds * 1_000_000);
-        budget.charge(at(0), (ann, keys[0]), 900);
+        budget.charge(at(0), ann, keys[0], 900);
         assert_eq!(budget.check(at(0), &keys[0]), Ok(()));
-        budget.charge(at(0), (ann, keys[0]), 200);
-        budget.charge(at(0), (ann, keys[1]), 200);
-        budget.charge(at(0), (bob, keys[2]), 900);
+        budget.charge(at(0), ann, keys[0], 200);
+        budget.charge(at(0), ann, keys[1], 200);
+        budget.charge(at(0), bob, keys[2], 900);
         // Every stored write is charged in full, even beyond the quota.
         for (key, wait) in [(keys[0], "in 8641 s"), (keys[1], "in 25921 s")] {
             let refusal = budget.check(at(0), &key).unwrap_err();
@@ -76,7 +76,7 @@ mod tests {
         assert_eq!(budget.check(at(0), &keys[2]), Ok(()));
         assert_eq!(budget.check(at(8_641), &keys[0]), Ok(()), "a tenth of the day later there is a tenth more");
         assert_eq!(*budget.in_debt(), []);
-        budget.charge(at(8_641), (ann, keys[0]), 1_000);
+        budget.charge(at(8_641), ann, keys[0], 1_000);
         assert_eq!(*budget.in_debt(), [ann]);
         assert!(budget.check(at(8_641 + 17_280), &keys[0]).is_err() && budget.in_debt().is_empty());
     }

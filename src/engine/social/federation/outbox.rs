@@ -82,7 +82,7 @@ pub(crate) fn activities(cx: Context<'_>, owner: UserId, id: &RequestId, payload
 
 /// The operators' request that stores one of an entry's activities. Its key starts with the entry's timestamp, so that
 /// they are sent in order.
-pub(crate) fn record((entry, at): (EntryId, Hlc), index: u32, outgoing: &Outgoing) -> (RequestId, Payload) {
+pub(crate) fn record(entry: EntryId, at: Hlc, index: u32, outgoing: &Outgoing) -> (RequestId, Payload) {
     let mut key = key_of(rows::encode(&entry));
     key.0[..8].copy_from_slice(&at.0.to_be_bytes());
     key.0[8..12].copy_from_slice(&index.to_be_bytes());

@@ -158,7 +158,7 @@ fn reject(
         commit.create_own(follower, Purpose::Activity.id(key_of(rows::encode(&next))), Payload::Record(record))?;
     }
     let outgoing = Outgoing::new(*actor, Activity::Reject, vec![follower], commit.wall);
-    let (request, payload) = outbox::record((next, commit.meta().hlc), 0, &outgoing);
+    let (request, payload) = outbox::record(next, commit.meta().hlc, 0, &outgoing);
     commit.create_own(operator_id(), request, payload)
 }
 

@@ -104,7 +104,7 @@ impl Replica {
                     assert_eq!(convert::decode::<PeerMessage>(&sent).as_ref(), Ok(message));
                     bytes += sent.len();
                 }
-                repairs.on_response(now, (request.id, finding), &mut writer, &mut out);
+                repairs.on_response(now, request.id, finding, &mut writer, &mut out);
             } else if let Output::Persist { id, write, .. } = output {
                 repairs.on_outcome(now, id, Some(&self.write(write)), &mut out);
             }
@@ -244,7 +244,7 @@ fn requests_at(end: u64, pairing: &Pairing, response: Option<&Finding>) -> Vec<u
         let mut out = Outputs::new();
         repairs.tick(now, host("b"), pairing.clone(), &mut out);
         if let Some(finding) = response {
-            repairs.on_response(now, (repairs.last_id, finding.clone()), &mut writer, &mut Outputs::new());
+            repairs.on_response(now, repairs.last_id, finding.clone(), &mut writer, &mut Outputs::new());
         }
         !out.is_empty()
     };
