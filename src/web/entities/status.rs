@@ -172,6 +172,11 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         // For apps without quotes. Others hide a paragraph of this class.
         let link = url(quoted, base);
         content.insert_str(0, &html! { p.quote-inline { "RE: " a href=(link) { (link) } } }.into_string());
+    } else if let Some(link) = details.federated.as_ref().and_then(|own| own.pending_quote.as_ref())
+        && remote.is_none()
+    {
+        // The approval may never come, and the text would then have lost its subject.
+        content.insert_str(0, &html! { p { "RE: " a href=(link) { (link) } } }.into_string());
     }
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),

@@ -137,8 +137,12 @@ async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
 
 fn a_quote_is_approved_and_revoked(Neighbours { ann, near, far, .. }: &Neighbours) {
     let note = near.note("bob", "quote me", json!({"interactionPolicy": {"canQuote": {"automaticApproval": PUBLIC}}}));
-    let unasked = json!({"status": "about him", "visibility": "private", "quoted_status_id": copy(ann, &note)["id"]});
-    assert_eq!(send(ann, "statuses", unasked)["quote"]["state"], "pending");
+    for (visibility, state) in [("private", "pending"), ("direct", "accepted")] {
+        let form = json!({"status": "@dot look", "visibility": visibility, "quoted_status_id": copy(ann, &note)["id"]});
+        let unasked = send(ann, "statuses", form);
+        assert_eq!(unasked["quote"]["state"], state);
+        assert!(text(&unasked["content"]).contains(&text(&note["id"])), "{unasked}");
+    }
     // The first request that Bob gets is that of a post which he may read.
     let mention = format!("look, @{}", near.handle("bob"));
     for visibility in ["private", "public"] {

@@ -9,7 +9,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, Stamps};
-use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::post::{Audience, PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::PostView;
@@ -66,11 +66,14 @@ pub(super) fn is_pending(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> 
         return false;
     }
     let rule = rule(rows, quoted, Interaction::Quote);
+    let is_read_elsewhere = |audience: &Audience| {
+        audience.visibility == Visibility::Private || audience.named().any(|user| names::is_remote(rows, user))
+    };
     let needs_stamp = match quote.details.remote() {
         // Between two servers without FEP-044f, no stamp will ever come.
         Some(content) => content.asks_consent.is_some_and(|asks| asks || rule.is_some()),
         // The request for a stamp shows the quote, so it goes only to an author who may read that. It may never be sent.
-        None if quote.details.audience.is_some() => rule.is_some(),
+        None if quote.details.audience.as_ref().is_some_and(is_read_elsewhere) => rule.is_some(),
         None => rule.is_some_and(|rule| {
             !rule.manual.is_empty() && !includes(rows, &rule.automatic, quoted.author, quote.details.user)
         }),
