@@ -81,7 +81,7 @@ async fn withholds_follows(caller: &Caller, id: &str) -> ApiResult<bool> {
     }
     let Some(profile) = with_lists(caller, id).await? else { return Ok(true) };
     backfill::account(caller, &profile).await;
-    Ok(caller.token.is_none() && profile.remote.is_some_and(|remote| remote.hides_follows().is_none()))
+    Ok(caller.user().is_err() && profile.remote.is_some_and(|remote| remote.hides_follows().is_none()))
 }
 
 #[derive(Deserialize)]

@@ -9,7 +9,7 @@ use crate::runner::UserCommand;
 use crate::session::Session;
 use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
-use gaggle_client::v2::{NewPost, PostId, Timeline, Visibility};
+use gaggle_client::v2::{NewPost, PostId, PostView, Timeline, Visibility};
 
 /// Reply to a post
 #[derive(Debug, Args)]
@@ -51,6 +51,14 @@ async fn participants(session: &Session, post: &PostId) -> Result<Vec<String>, F
         Err(failure) if failure.kind == Kind::Refused(ErrorCode::UnknownPost) => Vec::new(),
         page => page?.posts,
     };
-    let recipients = found.iter().flat_map(|post| post.details.recipients());
-    Ok(recipients.chain([&post.author]).map(|user| format!("~{user}")).collect())
+    let mut users = vec![post.author];
+    for PostView { details, .. } in found {
+        if details.remote().is_some() && details.audience.is_some() {
+            // It can have readers whom it does not address, such as the author of the post that it quotes.
+            users.extend(details.mentioned_ids());
+        } else {
+            users.extend(details.recipients());
+        }
+    }
+    Ok(users.iter().map(|user| format!("~{user}")).collect())
 }
