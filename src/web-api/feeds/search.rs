@@ -182,7 +182,8 @@ async fn resolve(caller: &Caller, text: &str) -> ApiResult<Option<(String, Optio
     }))
 }
 
-/// The wanted users whose name contains `text`, ordered by name.
+/// The wanted users who match a text, ordered by name. Only names are indexed, so `bob@fa` searches for `bob`, and reads the
+/// part of that list in which the handles start that way.
 async fn scan_users(
     caller: &Caller,
     text: &str,
@@ -191,34 +192,39 @@ async fn scan_users(
     is_wanted: impl Fn(&Profile) -> bool,
 ) -> ApiResult<Vec<Profile>> {
     let mut found = Vec::new();
-    let mut after = Some(String::new());
-    while let Some(last) = after.filter(|_| found.len() < limit) {
-        if !last.is_empty() {
-            // Each further query counts as a request.
-            caller.gateway.rate_limits.request(caller.principal)?;
-        }
-        let (users, next) = caller.client.search_accounts(text.to_owned(), last).await?;
+    let (words, start) = words_and_start(text);
+    let mut after = start.clone();
+    after.pop();
+    loop {
+        let (users, next) = caller.client.search_accounts(words.to_owned(), after).await?;
         let mut users = keep_followed(caller, following, users).await?;
         users.retain(&is_wanted);
         let skipped = skip.min(users.len());
         skip -= skipped;
         found.extend(users.into_iter().skip(skipped));
+        let Some(next) = next.filter(|next| found.len() < limit && (*next < start || next.starts_with(&start))) else {
+            break;
+        };
         after = next;
+        // Each further query counts as a request.
+        caller.gateway.rate_limits.request(caller.principal)?;
     }
     found.truncate(limit);
     Ok(found)
+}
+
+/// The words of a search and, if it has an `@`, the lowercase start of the handles that it means.
+fn words_and_start(text: &str) -> (&str, String) {
+    text.split_once('@').map_or((text, String::new()), |(words, _)| (words, text.to_lowercase()))
 }
 
 /// The users who match a query: an exact match, then those whom the caller follows, then the others.
 async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
     let typed = query.q.trim();
     let name = account_name(caller, typed).unwrap_or_else(|| typed.trim_start_matches('@').to_owned());
-    // Only names are indexed, so `bob@fa` searches for `bob`, and keeps the handles that start that way.
-    let words = name.split('@').next().unwrap_or_default();
-    let start = name.contains('@').then(|| name.to_lowercase());
-    let has_start =
-        |profile: &Profile| start.as_ref().is_none_or(|start| profile.name.to_lowercase().starts_with(start));
-    if words.is_empty() && start.is_some() {
+    let (words, start) = words_and_start(&name);
+    let has_start = |profile: &Profile| profile.name.to_lowercase().starts_with(&start);
+    if words.is_empty() && !start.is_empty() {
         return Ok(Vec::new());
     }
     let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
@@ -230,7 +236,7 @@ async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> Ap
     }
     let is_other = |profile: &Profile| has_start(profile) && first.iter().all(|known| known.user != profile.user);
     let skip = window.skip.saturating_sub(first.len());
-    let others = scan_users(caller, words, query.following, Window { skip, ..window }, is_other).await?;
+    let others = scan_users(caller, &name, query.following, Window { skip, ..window }, is_other).await?;
     Ok(first.into_iter().skip(window.skip).chain(others).take(window.limit).collect())
 }
 
