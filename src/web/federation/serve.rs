@@ -32,6 +32,8 @@ use gaggle_federation::{MEDIA_TYPE, authority, outgoing};
 
 /// The posts on a page of an outbox, and on one of replies.
 const PAGE_POSTS: u32 = 20;
+/// The bytes of the posts in a page of an outbox. A document repeats each text, and other servers fetch only so much.
+const PAGE_BYTES: usize = gaggle_federation::limits::DOCUMENT_BYTES_MAX / 3;
 const PAGE_REPLIES: usize = 100;
 
 pub(super) fn routes() -> Routes {
@@ -207,7 +209,10 @@ async fn collection(
         ("featured", _) => (Timeline::PinnedBy(by), None),
         (_, _) => return Err(ApiError::not_found()),
     };
-    let posts = reader.page(timeline, before, PAGE_POSTS).await?;
+    let mut posts = reader.page(timeline, before, PAGE_POSTS).await?;
+    while name == "outbox" && posts.len() > 1 && posts.iter().map(PostView::content_bytes).sum::<usize>() > PAGE_BYTES {
+        posts.pop();
+    }
     let mut notes = Vec::new();
     for post in posts.iter().filter(|post| is_listed(post)) {
         notes.push(note_in_thread(site, post).await?);

@@ -5,6 +5,7 @@
 //! HTML and shows its plain text, and a local one shows its marked start.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use gaggle_base::limits;
 use gaggle_protocol::model::remote::{Migration, RemoteContent, RemoteProfile};
@@ -126,7 +127,13 @@ impl HasTexts for QueryResponse {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>) {
         match self {
             Self::Profiles { profiles, .. } => each(profiles, parts),
-            Self::Notifications { found, .. } => each(found.iter_mut().flat_map(|one| &mut one.post), parts),
+            Self::Notifications { found, .. } => {
+                // Seventy likes of one long post must not use up the space of an older message.
+                let mut seen = BTreeSet::new();
+                let posts = found.iter_mut().flat_map(|one| &mut one.post);
+                let (first, repeated): (Vec<_>, Vec<_>) = posts.partition(|post| seen.insert(post.post_id()));
+                each(first.into_iter().chain(repeated), parts);
+            }
             Self::Conversations { found, .. } => each(found.iter_mut().map(|one| &mut one.last), parts),
             Self::DatedProfiles(found) => each(found.iter_mut().map(|(_, profile)| profile), parts),
             Self::Suggestions(found) => each(found.iter_mut().map(|(_, profile)| profile), parts),
