@@ -95,8 +95,11 @@ export function write(text = "") {
  * @param {string} text
  */
 export function share(text) {
-  draftOf("share").set(text);
-  openDialog(t("New post"), () => editorFor(undefined, "share"));
+  if (["post", "post media", "post poll"].every((purpose) => !draftOf(purpose).value)) return write(text);
+  // Sharing the same text again returns to what was added to it.
+  const purpose = `share ${text}`;
+  beginWith(purpose, text);
+  openDialog(t("New post"), () => editorFor(undefined, purpose));
 }
 
 export const reply = (id) => openDialog(t("Reply"), () => editorFor(id));

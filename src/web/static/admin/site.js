@@ -78,10 +78,15 @@ function Emoji() {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     const data = new FormData(form);
     const files = /** @type {File[]} */ (data.getAll("file"));
+    const taken = new Set(all.map((/** @type {import("../lib/entities.js").Emoji} */ emoji) => emoji.shortcode));
     try {
       for (const file of files) {
         const typed = files.length === 1 && String(data.get("shortcode")).trim();
-        await sendFile("PUT", pathOf(typed || nameOf(file)), ["file", file]);
+        // Only a typed name replaces an emoji.
+        let name = typed || nameOf(file);
+        for (let number = 2; !typed && taken.has(name.toLowerCase()); number++) name = `${nameOf(file).slice(0, 28)}_${number}`;
+        taken.add(name.toLowerCase());
+        await sendFile("PUT", pathOf(name), ["file", file]);
       }
       form.reset();
       setSuggested("");
