@@ -80,6 +80,10 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-15-moderation.txt", "eb0dfa8ec9ad33a4f2c52a22f1e573f74e8c8cca49ca7aaa8146a7005d44c00d"),
     ("wire-15-reads.txt", "5e3f05dc8d344344dce5a443db4c036114dbfb1e47a3150aa1315db2b407d155"),
     ("wire-15-languages.txt", "1a7cd1facbcd20089f5fbc06806541a521e257676d86e544cb2ecdf8761c20b0"),
+    ("wire-16-calls.txt", "c79eb9bef3f592c7c6fc1d0c9727d4b5bc81b0556b63cbcccd37fa916bed3cdb"),
+    ("wire-16-federation.txt", "7f4d2391b94b35814e112374cdf1050f78af6d782078a094bbdfb6dfa56468f8"),
+    ("wire-16-texts.txt", "6a516b075f474c72d4d071cc01c79d52c24cb2b2ccdff40c8d582232fcc55219"),
+    ("host-version-16.txt", "517aadc2a750649f5520224f2ff0ab578741d229501bb9bbee35d037c65e28fe"),
 ];
 
 #[test]
