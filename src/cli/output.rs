@@ -23,6 +23,13 @@ use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, V
 pub(crate) use gaggle_ops::clock::rfc3339;
 use gaggle_ops::clock::timestamp;
 
+/// What the build that the tests use says about itself.
+pub(crate) const UNOPTIMISED: Option<&str> = if cfg!(debug_assertions) {
+    Some("this build is not optimised; for real use and for figures, use `cargo run --release`")
+} else {
+    None
+};
+
 /// Who reads standard output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reader {
@@ -211,11 +218,8 @@ impl Output {
 
     /// Says that this build is slow, if it is the one that the tests use.
     pub(crate) fn notice_if_unoptimised(self) {
-        if cfg!(debug_assertions) {
-            self.notice(
-                "unoptimised",
-                "this build is not optimised; for real use and for figures, use `cargo run --release`",
-            );
+        if let Some(message) = UNOPTIMISED {
+            self.notice("unoptimised", message);
         }
     }
 

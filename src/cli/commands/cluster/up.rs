@@ -19,7 +19,7 @@ use crate::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::journal;
 use crate::options::LogOptions;
-use crate::output::{Paint, captured, prefix, read_or_not};
+use crate::output::{Paint, UNOPTIMISED, captured, prefix, read_or_not};
 use crate::runner::{CliCommand, on_one_thread};
 use crate::screen::Screen;
 use crate::session::{Credentials, Session};
@@ -493,6 +493,7 @@ impl View {
         if let Some(link) = &self.link {
             text.push_str(&format!("open {link}\n"));
         }
+        text.extend(UNOPTIMISED.map(|notice| format!("{notice}\n")));
         text.extend(self.data_note.iter().chain(&self.removals).map(|removal| format!("{removal}\n")));
         for line in self.missing.values() {
             text.push_str(&format!("{}\n", self.context.output.paint(Paint::Bad, &escape(line))));
