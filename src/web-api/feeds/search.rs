@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts;
 use crate::common::users::{account_name, accounts_response, local_name, refreshed};
+use gaggle_base::convert::folded_handle;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
@@ -221,13 +222,14 @@ fn words_and_start(text: &str) -> (&str, String) {
 /// The users who match a query: an exact match, then those whom the caller follows, then the others.
 async fn find_users(caller: &Caller, query: &SearchParams, window: Window) -> ApiResult<Vec<Profile>> {
     let typed = query.q.trim();
-    let name = account_name(caller, typed).unwrap_or_else(|| typed.trim_start_matches('@').to_owned());
+    // The start of a domain must stay as it is typed: as a whole one, `42` would be an IP address.
+    let name = local_name(caller, typed).unwrap_or_else(|| folded_handle(typed.trim_start_matches('@')));
     let (words, start) = words_and_start(&name);
     let has_start = |profile: &Profile| profile.name.to_lowercase().starts_with(&start);
     if words.is_empty() && !start.is_empty() {
         return Ok(Vec::new());
     }
-    let exact = Vec::from_iter(caller.client.profile(Some(name.clone())).await);
+    let exact = Vec::from_iter(caller.client.profile(account_name(caller, typed).or(Some(name.clone()))).await);
     let mut first = keep_followed(caller, query.following, exact).await?;
     if caller.me().is_ok() {
         let exact = first.first().map(|profile| profile.user);
