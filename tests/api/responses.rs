@@ -432,7 +432,7 @@ fn check_access(ann: &App) {
 
 fn check_errors(ann: &App) {
     let long = "9".repeat(300);
-    let many = "x".repeat(100_000);
+    let many = "x".repeat(500_000);
     let me = format!("/api/v1/accounts/{}", ann.id);
     let long_field = json!({"fields_attributes": {"0": {"name": "tea", "value": long}}}).to_string();
     for (method, path, body, expected) in [

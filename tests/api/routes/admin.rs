@@ -56,7 +56,7 @@ fn check_roles([ann, moe, bob, _]: &[App; 4]) {
 
 fn check_site([ann, ..]: &[App; 4], anonymous: &App) {
     for form in
-        ["name=a%0Ab", "name=Pond&contact_email=x", "contact_account=nobody", &format!("about={}", "a".repeat(4_001))]
+        ["name=a%0Ab", "name=Pond&contact_email=x", "contact_account=nobody", &format!("about={}", "a".repeat(102_401))]
     {
         assert_eq!(call(ann, "PATCH", "gaggle/admin/site", form).status, 422, "{form:.40}");
     }
