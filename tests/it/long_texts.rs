@@ -256,10 +256,6 @@ fn forty_long_posts_load(ann: &App) {
     for (post, part) in [(&thread[0], "descendants"), (&thread[40], "ancestors")] {
         assert_eq!(bob.get(&status(post, "/context"))[part].as_array().unwrap().len(), 40, "{part}");
     }
-    let outbox = format!("{}/outbox?before=now", text(&ann.get("/api/v1/accounts/verify_credentials")["uri"]));
-    let request = ann.agent.get(outbox).header("accept", "application/activity+json");
-    let page = request.call().unwrap().body_mut().read_to_string().unwrap();
-    assert!(page.contains('雁') && page.len() <= gaggle_federation::limits::DOCUMENT_BYTES_MAX, "{}", page.len());
     // These exceed a frame.
     for number in 40..150 {
         thread.push(send(ann, "statuses", json!({"status": longest("on"), "in_reply_to_id": thread[number]["id"]})));

@@ -12,8 +12,10 @@ mod example;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_greeter_greets_each_person_once_even_after_a_restart() {
     let cluster = Cluster::start(Ups::One).await;
-    let (topology, key) = (cluster.topology(), cluster.path("greeter.key"));
-    let (ann, bob) = (User::login(&cluster, "ann").await, User::login(&cluster, "bob").await);
+    let topology = cluster.topology();
+    let key = cluster.path("greeter.key");
+    let ann = User::login(&cluster, "ann").await;
+    let bob = User::login(&cluster, "bob").await;
     let mut seen_by_ann = ann.client.follow(LiveList::Home, VersionVector::new()).await;
     for person in [&ann, &bob] {
         let greeting = async {

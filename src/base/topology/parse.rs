@@ -333,8 +333,9 @@ impl Checker<'_> {
             chars @ crate::limits::POST_CHARS_MAX..=crate::limits::LONG_POST_CHARS_MAX => Ok(chars),
             _ => Err(source.error(chars.span(), "max_characters must be a number from 1000 to 10000")),
         };
+        let post_chars = raw.posts.max_characters.as_ref().map(post_chars).transpose()?;
         Ok(Settings {
-            post_chars: raw.posts.max_characters.as_ref().map(post_chars).transpose()?,
+            post_chars: post_chars.filter(|chars| *chars != crate::limits::POST_CHARS_MAX),
             federation: raw.federation.check(source, web.url.as_deref(), first_gateway)?,
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,

@@ -4,7 +4,6 @@ use std::pin::Pin;
 
 use tokio::time::Instant;
 
-use super::compat::if_upgraded;
 use super::handle::Client;
 use crate::error::ClientError;
 use gaggle_base::build;
@@ -371,9 +370,10 @@ impl Client {
     /// Sends one of the [`reads`].
     #[doc(hidden)]
     pub async fn read<T>(&self, read: reads::Read<T>) -> Result<T, ClientError> {
-        let result = self.query(read.query, read.decode).await;
-        let Some(empty) = read.before_upgrade else { return result };
-        Ok(if_upgraded(result)?.unwrap_or_else(empty))
+        match (self.query(read.query, read.decode).await, read.before_upgrade) {
+            (Err(ClientError::Refused(error)), Some(empty)) if error.code.may_need_upgrade() => Ok(empty()),
+            (result, _) => result,
+        }
     }
 
     /// Sends any query. `take` picks the result from the response, and returns `None` for one of another kind.

@@ -122,6 +122,15 @@ fn a_search_offers_followed_accounts_first(Neighbours { ann, near, .. }: &Neighb
     assert!(found("jerry@other").is_empty());
 }
 
+fn an_outbox_of_long_posts_has_pages_that_others_fetch(Neighbours { dot, near, .. }: &Neighbours) {
+    for _ in 0..12 {
+        send(dot, "statuses", json!({"status": "👩‍👩‍👧‍👦".repeat(1_000)}));
+    }
+    let page = near.fetch_as("bob", &format!("{}/outbox?before=now", text(&uri(dot))));
+    assert!(page["orderedItems"][1].is_object() && page["next"].is_string());
+    assert!(page.to_string().len() <= gaggle_federation::limits::DOCUMENT_BYTES_MAX);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
     Neighbours::run(&[
@@ -131,6 +140,7 @@ async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
         boosts_keep_their_visibility,
         accounts_show_what_mastodon_shows,
         a_search_offers_followed_accounts_first,
+        an_outbox_of_long_posts_has_pages_that_others_fetch,
     ])
     .await;
 }

@@ -19,7 +19,7 @@ const PROFILE: &str = "/api/v1/accounts/update_credentials";
 /// The calls that the gateway has sent for users, apart from the lookups of tokens and accounts, which it caches.
 fn calls(site: &Single) -> usize {
     let log = log_so_far(site);
-    log.matches("for_user=true").count() - log.matches("cache miss").count()
+    log.matches("call key=Some").count() - log.matches("cache miss").count()
 }
 
 fn log_so_far(site: &Single) -> String {

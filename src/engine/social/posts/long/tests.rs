@@ -2,7 +2,7 @@
 
 use crate::replica::rows::Table;
 use crate::service::commit::Write;
-use crate::service::testing::club::{ANN, BOB, club, current_club, merge, page, replica_of, text};
+use crate::service::testing::club::{ANN, BOB, club, merge, page, replica_of, text};
 use crate::service::testing::host::Host;
 use gaggle_base::id::{PostText, SessionToken};
 use gaggle_base::limits;
@@ -15,7 +15,8 @@ fn long(letter: &str, count: usize) -> PostText {
     PostText::stored(letter.repeat(count)).unwrap()
 }
 
-fn roomy(mut host: Host) -> Host {
+fn roomy(mut host: Host, version: u16) -> Host {
+    host.write(Write::RaiseVersion(version));
     host.rules.post_chars = Some(limits::LONG_POST_CHARS_MAX);
     host.rules.hosts = 3;
     host
@@ -23,7 +24,7 @@ fn roomy(mut host: Host) -> Host {
 
 #[test]
 fn a_long_post_waits_for_version_16() {
-    let mut host = roomy(club());
+    let mut host = roomy(club(), limits::VERSION_15);
     for (version, is_accepted) in [(limits::VERSION_15, false), (limits::VERSION_16, true)] {
         host.write(Write::RaiseVersion(version));
         assert_eq!(host.try_run(ANN, Operation::post(long("雁", 10_000))).is_ok(), is_accepted);
@@ -33,10 +34,9 @@ fn a_long_post_waits_for_version_16() {
 
 #[test]
 fn a_delete_erases_a_long_edit_that_it_did_not_know() {
-    let mut one = roomy(current_club());
+    let mut one = roomy(club(), limits::VERSION_16);
     let post = one.publish(ANN, NewPost::new(long("x", 10_000)));
-    let mut other = roomy(replica_of(&one));
-    other.write(Write::RaiseVersion(limits::VERSION_16));
+    let mut other = roomy(replica_of(&one), limits::VERSION_16);
     other.run(ANN, Operation::edit(post.clone(), long("x", 9_000)));
     one.run(ANN, Operation::delete(post));
     merge(&mut one, &mut other);
@@ -48,7 +48,7 @@ fn a_delete_erases_a_long_edit_that_it_did_not_know() {
 
 #[test]
 fn the_edits_of_a_post_stay_within_a_frame() {
-    let mut host = roomy(current_club());
+    let mut host = roomy(club(), limits::VERSION_16);
     for (letter, expected) in [("雁", limits::POST_EDITS_MAX), ("🇯🇵", 13)] {
         let post = host.publish(ANN, NewPost::new(text("short")));
         let is_accepted =
@@ -59,7 +59,7 @@ fn the_edits_of_a_post_stay_within_a_frame() {
 
 #[test]
 fn an_older_client_gets_the_marked_start_and_cannot_edit() {
-    let mut host = roomy(current_club());
+    let mut host = roomy(club(), limits::VERSION_16);
     let post = host.publish(ANN, NewPost::new(long("word ", 400)));
     for (version, is_older) in [(limits::VERSION_15, true), (limits::VERSION_16, false)] {
         let result = Ok(Response::Queried(host.response(BOB, page(Timeline::Home))));
