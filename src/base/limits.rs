@@ -336,9 +336,6 @@ pub const ACK_WAIT: Duration = Duration::from_millis(500);
 pub const TOKEN_WAIT: Duration = Duration::from_millis(300);
 /// How long a receiver delays reporting to one relay the entries that it got from other senders.
 pub const HELD_DELAY: Duration = Duration::from_millis(25);
-/// The same on a quiet stream. The relay's host still needs the report, because it truncates its log and compacts records
-/// only up to what all hosts hold.
-pub const QUIET_HELD_DELAY: Duration = Duration::from_secs(2);
 /// A host forwards another host's entries to a receiver that has lacked them for this long, or longer if it is far away.
 pub const FORWARD_AFTER: Duration = Duration::from_millis(200);
 /// A snapshot that its receiver does not take is offered again after this.

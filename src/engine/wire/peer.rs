@@ -134,7 +134,7 @@ pub enum SenderMessage {
     SnapshotPart(Part),
     /// Digests of blocks of the log that both hosts hold.
     Digests(Vec<LogDigest>),
-    /// Whether the receiver may put off the `Held` for entries from other senders. It sends what it has put off so far.
+    /// Whether the receiver may omit the `Held` for entries from other senders. It sends what it has omitted so far.
     Quiet(bool),
 }
 

@@ -12,7 +12,7 @@
 //!
 //! A relay's own batches are acknowledged right after their commit, because a client may be waiting. Entries from
 //! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them. On a
-//! quiet stream the entries of third hosts wait for `QUIET_HELD_DELAY`.
+//! quiet stream only this host's own entries are.
 //!
 //! # Snapshots
 //!
@@ -275,9 +275,8 @@ impl ReplicationReceiver {
     ) {
         // Other hosts show this host's entries only while they know that it holds them, so no stream is quiet about those.
         if store_state.origin.is_some_and(|own| store_state.vector.get(own) > self.held.get(own)) {
-            let soon = now + limits::HELD_DELAY;
             for stream in self.streams.values_mut() {
-                stream.ack_at = Some(stream.ack_at.map_or(soon, |at| at.min(soon)));
+                stream.ack_at.get_or_insert(now + limits::HELD_DELAY);
             }
         }
         self.held.clone_from(&store_state.vector);
@@ -439,10 +438,9 @@ impl Stream {
 
     /// Sends `Held` if it is due, or schedules it if the vector has changed.
     fn acknowledge_if_due(&mut self, now: Instant, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
-        let delay = if self.is_quiet { limits::QUIET_HELD_DELAY } else { limits::HELD_DELAY };
-        if self.acknowledged.as_ref() == Some(held) {
+        if self.acknowledged.as_ref() == Some(held) || (self.is_quiet && self.ack_at.is_none()) {
             self.ack_at = None;
-        } else if now >= *self.ack_at.get_or_insert(now + delay) {
+        } else if now >= *self.ack_at.get_or_insert(now + limits::HELD_DELAY) {
             self.acknowledge(relay, held, out);
         }
     }

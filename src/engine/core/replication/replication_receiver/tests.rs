@@ -296,21 +296,3 @@ fn too_many_waiting_batches_close_the_stream() {
     assert_eq!(rig.batches(1..=1), [write(2, batch(1))]);
     assert_eq!(rig.down(2), []);
 }
-
-#[test]
-fn a_quiet_stream_reports_the_entries_of_third_hosts_late_and_its_own_soon() {
-    let mut rig = Rig::new(None);
-    rig.down(2);
-    rig.receive(1, SenderMessage::Quiet(true));
-    rig.wrote(77, WriteOutcome::Done, 4);
-    rig.now = rig.now + limits::QUIET_HELD_DELAY;
-    assert_eq!(rig.receiver.poll_timeout(), Some(rig.now));
-    let mut out = Outputs::new();
-    rig.receiver.handle_timeout(rig.now, &mut out);
-    assert_eq!(out, [response(1, ReceiverMessage::Held(upto(4)))]);
-
-    rig.wrote(78, WriteOutcome::Done, 5);
-    rig.store_state.origin = Some(origin());
-    rig.wrote(79, WriteOutcome::Done, 6);
-    assert_eq!(rig.receiver.poll_timeout(), Some(rig.now + limits::HELD_DELAY));
-}

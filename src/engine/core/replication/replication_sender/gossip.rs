@@ -1,9 +1,8 @@
 //! Decides whether a receiver must report the entries that it gets from third hosts.
 //!
 //! Host A sends a write to B and C. Those tell each other that they have it only so that neither forwards it, which takes a
-//! third of a lone write's messages. On a *quiet* stream they report only every few seconds, and the sender reads the
-//! receiver's vector from its heartbeats. If those show a gap, the sender ends the quiet, which makes the receiver report, and
-//! only then forwards.
+//! third of a lone write's messages. On a *quiet* stream they do not, and the sender reads the receiver's vector from its
+//! heartbeats. If those show a gap, the sender ends the quiet, which makes the receiver report, and only then forwards.
 
 use std::time::Duration;
 
