@@ -165,7 +165,9 @@ fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
         }
         // A client does not look into a typed value, so its size is no reason to leave it out.
         Payload::Record(record) if record.is_large() && record.collection.since().max(VERSION_7) <= version => {
-            if let Value::Text(text) = &mut record.value {
+            if let Value::Text(text) = &mut record.value
+                && version < LONG_TEXTS
+            {
                 keep_start(text, None);
             }
         }
@@ -190,6 +192,16 @@ mod tests {
             Record::from_parts(crate::model::collection::Collection::SiteSetting, key, Value::Typed(vec![0; 7_000]));
         assert_eq!(record.since(), LONG_TEXTS);
         assert_eq!(fit_payload(Payload::Record(record.clone()), VERSION_14), Some(Payload::Record(record)));
+    }
+
+    #[test]
+    fn only_a_released_client_exports_the_start_of_a_long_bio() {
+        use crate::model::record::{Record, RecordKey};
+        let bio = Value::Text(PostText::stored("कि".repeat(1_000)).unwrap());
+        let whole =
+            Payload::Record(Record::from_parts(crate::model::collection::Collection::About, RecordKey::Own, bio));
+        let is_whole = |version| fit_payload(whole.clone(), version).unwrap() == whole;
+        assert_eq!([VERSION_14, LONG_TEXTS].map(is_whole), [false, true]);
     }
 
     #[test]
