@@ -388,7 +388,9 @@ async fn post(site: &Site, actor: &str, inbox: &Url, body: &[u8], terms: &Terms)
     };
     let error = format!("it responds with {}", response.status);
     match response.status {
-        status if is_forwarded && status.is_server_error() => Attempt::Declined(error),
+        status if is_forwarded && (status.is_server_error() || status == StatusCode::UNAUTHORIZED) => {
+            Attempt::Declined(error)
+        }
         _ if is_forwarded && !response.is_transient() => Attempt::Skipped,
         // A server responds with 401 while it cannot fetch our key.
         StatusCode::UNAUTHORIZED | StatusCode::INTERNAL_SERVER_ERROR => Attempt::Rejected(error),
