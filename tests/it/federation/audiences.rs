@@ -126,7 +126,8 @@ fn an_outbox_of_long_posts_has_pages_that_others_fetch(Neighbours { dot, near, .
     for _ in 0..12 {
         send(dot, "statuses", json!({"status": "👩‍👩‍👧‍👦".repeat(1_000)}));
     }
-    let page = near.fetch_as("bob", &format!("{}/outbox?before=now", text(&uri(dot))));
+    let outbox = near.fetch(&near.fetch(&uri(dot))["outbox"]);
+    let page = near.fetch_as("bob", &text(&outbox["first"]));
     assert!(page["orderedItems"][1].is_object() && page["next"].is_string());
     assert!(page.to_string().len() <= gaggle_federation::limits::DOCUMENT_BYTES_MAX);
 }
