@@ -476,6 +476,8 @@ fn check_places(ann: &Page, gateway: &str, post: &str) {
     ann.click("main article [data-action=reply]");
     ann.wait_for("dialog textarea");
     ann.ask("history.back()");
+    ann.wait_until("!document.querySelector('dialog') && document.querySelector('.profile')");
+    ann.ask("history.back()");
     ann.wait_until("document.querySelector('.thread .item')");
     assert_eq!(ann.ask("return [scrollY, document.querySelector('dialog')]"), json!([700, null]));
 }

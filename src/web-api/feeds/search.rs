@@ -183,8 +183,8 @@ async fn resolve(caller: &Caller, text: &str) -> ApiResult<Option<(String, Optio
     }))
 }
 
-/// The wanted users who match a text, ordered by name. Only names are indexed, so `bob@fa` searches for `bob`, and reads the
-/// part of that list in which the handles start that way.
+/// The wanted users who match a text, ordered by name. Only names are indexed, so `bob@fa` searches for `bob`, and reads that
+/// list only up to the last Bob.
 async fn scan_users(
     caller: &Caller,
     text: &str,
@@ -194,8 +194,7 @@ async fn scan_users(
 ) -> ApiResult<Vec<Profile>> {
     let mut found = Vec::new();
     let (words, start) = words_and_start(text);
-    let mut after = start.clone();
-    after.pop();
+    let mut after = String::new();
     loop {
         let (users, next) = caller.client.search_accounts(words.to_owned(), after).await?;
         let mut users = keep_followed(caller, following, users).await?;
@@ -203,7 +202,8 @@ async fn scan_users(
         let skipped = skip.min(users.len());
         skip -= skipped;
         found.extend(users.into_iter().skip(skipped));
-        let Some(next) = next.filter(|next| found.len() < limit && (*next < start || next.starts_with(&start))) else {
+        let Some(next) = next.filter(|next| found.len() < limit && (start.is_empty() || *next < words.to_lowercase()))
+        else {
             break;
         };
         after = next;

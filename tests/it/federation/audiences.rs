@@ -119,6 +119,7 @@ fn a_search_offers_followed_accounts_first(Neighbours { ann, near, .. }: &Neighb
     for start in ["jerry@", "@Jerry@12", "jerry@127.0."] {
         assert_eq!(found(start), ["jerry"], "{start}");
     }
+    assert_eq!(found("jeremy3@127."), ["jeremy3"]);
     assert!(found("jerry@other").is_empty());
 }
 
