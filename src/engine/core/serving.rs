@@ -176,7 +176,7 @@ impl Serving {
     }
 
     pub(crate) fn set_post_chars(&mut self, chars: Option<usize>) {
-        self.settings.admission.post_chars = chars;
+        self.settings.texts.post_chars = chars;
     }
 
     fn leadership(&self) -> Option<&Leadership> {

@@ -14,7 +14,7 @@ use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
 use crate::social::auth::devices;
 use crate::social::compaction::removed;
-use crate::social::context::{AdmissionRules, Context, Intent, Source};
+use crate::social::context::{AdmissionRules, Context, Intent, Source, TextRules};
 use crate::social::entrance;
 use crate::social::implied::{self, Implied};
 use crate::social::posts::backdate::{self, NextEntry};
@@ -60,12 +60,23 @@ pub struct OperationRequest {
     /// Set if it is an app's act.
     pub(crate) terms: Option<ActTerms>,
     pub(crate) intent: Intent,
+    pub(crate) texts: TextRules,
 }
 
 #[doc(hidden)]
 impl OperationRequest {
     pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
-        Self { key, id, op, rules, scope, readers: Readers::Everybody, terms: None, intent: Intent::Change }
+        Self {
+            key,
+            id,
+            op,
+            rules,
+            scope,
+            readers: Readers::Everybody,
+            terms: None,
+            intent: Intent::Change,
+            texts: TextRules::default(),
+        }
     }
 }
 
@@ -112,14 +123,26 @@ pub(crate) fn admit(
         let OperationRequest { key, id, op, .. } = request.to_mut();
         imported_ids::localize(rows, UserId::of(key), id, op)?;
     }
-    let OperationRequest { key, id, op, rules, scope, readers, terms, intent } = request.as_ref();
+    let OperationRequest { key, id, op, rules, scope, readers, terms, intent, texts } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { writer(rows, key, rules.source, op)? };
     let AdmissionContext { held, wall, version, .. } = *host;
     // Older processes would notify of a repeated like again.
     let intent = if *intent == Intent::Act && version < capability::ACTS { Intent::Change } else { *intent };
-    let cx =
-        Context { rows, held, user, key: *key, id, wall, rules, scope: *scope, readers: *readers, version, intent };
+    let cx = Context {
+        rows,
+        held,
+        user,
+        key: *key,
+        id,
+        wall,
+        rules,
+        texts: *texts,
+        scope: *scope,
+        readers: *readers,
+        version,
+        intent,
+    };
     let caller = caller(cx, op);
     let (owner, entry_id) = entry_key(cx, caller, op)?;
     if let Some(accepted) = done_before(cx, op) {

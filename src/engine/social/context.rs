@@ -26,10 +26,15 @@ pub struct AdmissionRules {
     pub is_cut_off: bool,
     /// The accounts that are far over their quota.
     pub in_debt: Box<[UserId]>,
+}
+
+/// What decides how long a post and its edits may be. [`AdmissionRules`] is released, and cannot gain a field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct TextRules {
     /// The setting `posts.max_characters`.
-    pub post_chars: Option<usize>,
+    pub(crate) post_chars: Option<usize>,
     /// The number of hosts that accept writes.
-    pub hosts: usize,
+    pub(crate) hosts: usize,
 }
 
 impl AdmissionRules {
@@ -86,6 +91,7 @@ pub struct Context<'a> {
     /// The time at which the batch of writes was made.
     pub wall: Wall,
     pub rules: &'a AdmissionRules,
+    pub(crate) texts: TextRules,
     /// Which posts the client knows of.
     pub scope: Scope,
     /// Who may read the site.
@@ -116,7 +122,7 @@ impl<'a> Context<'a> {
         if self.is_import() || self.is_job() {
             return TextLimit::of_site(Some(limits::LONG_POST_CHARS_MAX));
         }
-        TextLimit::of_site(self.rules.post_chars).at_version(self.version)
+        TextLimit::of_site(self.texts.post_chars).at_version(self.version)
     }
 
     /// Whether a gateway writes what another server has sent.

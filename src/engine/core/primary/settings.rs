@@ -2,6 +2,7 @@
 
 use crate::core::replication::retention::Retention;
 use crate::service::admission::AdmissionRules;
+use crate::social::context::TextRules;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{AckLevel, PostsKept, Readers, Topology};
 
@@ -16,6 +17,7 @@ pub(crate) struct PrimarySettings {
     pub(crate) posts: PostsKept,
     pub(crate) bytes_per_day: u64,
     pub(crate) admission: AdmissionRules,
+    pub(crate) texts: TextRules,
     pub(crate) readers: Readers,
 }
 
@@ -36,9 +38,9 @@ impl PrimarySettings {
             admission: AdmissionRules {
                 registration: topology.registration,
                 cluster: topology.cluster.as_str().into(),
-                hosts: topology.hosts.len(),
                 ..AdmissionRules::default()
             },
+            texts: TextRules { post_chars: None, hosts: topology.hosts.len() },
             readers: topology.readers,
         }
     }

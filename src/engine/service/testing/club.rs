@@ -116,7 +116,9 @@ pub(crate) fn follow_tag(tag: &str, value: Value) -> Operation {
 impl Host {
     /// Sends an operation with this request id.
     pub(crate) fn request(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
-        let request = OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone(), Scope::All);
+        let mut request =
+            OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone(), Scope::All);
+        request.texts = self.texts;
         let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else { panic!("not a result") };
         result
     }

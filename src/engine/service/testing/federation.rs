@@ -259,8 +259,14 @@ impl Host {
     pub(crate) fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let id = self.fresh_id().parse().unwrap();
         let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
-        let outcome =
-            self.write(Write::Command(CommandRequest { terms: None, key, id, command: action.into(), rules }));
+        let outcome = self.write(Write::Command(CommandRequest {
+            texts: Default::default(),
+            terms: None,
+            key,
+            id,
+            command: action.into(),
+            rules,
+        }));
         let WriteOutcome::Command(result) = outcome else { panic!("not a result") };
         result
     }

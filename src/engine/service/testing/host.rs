@@ -12,6 +12,7 @@ use crate::service::kind::Payload;
 use crate::service::post::Post;
 use crate::service::set::{Set, Setting, Subject, Value};
 use crate::service::tables::Tables;
+use crate::social::context::TextRules;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -104,6 +105,7 @@ pub(crate) struct Host {
     pub(crate) origin: Origin,
     pub(crate) wall: Wall,
     pub(crate) rules: AdmissionRules,
+    pub(crate) texts: TextRules,
     pub(crate) requests: u32,
 }
 
@@ -122,8 +124,15 @@ impl Host {
         let mut rows = Tables::default();
         let process: ProcessId = "P".parse().unwrap();
         let epoch = take_epoch(&mut rows, &WriterMark { process, pid: 1, version }).epoch;
-        let mut host =
-            Self { rows, epoch, origin: origin(name), wall: Wall(wall), rules: Default::default(), requests: 0 };
+        let mut host = Self {
+            rows,
+            epoch,
+            origin: origin(name),
+            wall: Wall(wall),
+            rules: Default::default(),
+            texts: TextRules::default(),
+            requests: 0,
+        };
         let begun = host.write(Write::SetOrigin(host.origin));
         assert_eq!(begun, WriteOutcome::Done);
         host

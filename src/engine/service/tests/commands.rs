@@ -46,6 +46,7 @@ fn club() -> Host {
 
 fn command(host: &Host, key: PublicKey, id: &str, action: Action) -> Write {
     Write::Command(CommandRequest {
+        texts: Default::default(),
         terms: None,
         key,
         id: id.parse().unwrap(),

@@ -142,7 +142,17 @@ fn costs(site: &mut Site, post: &PostId) -> BTreeMap<String, usize> {
     let rules = site.host.rules.clone();
     let commands = requests::commands(post).into_iter().map(|(label, who, command)| {
         let id = "command".parse().unwrap();
-        (label, Write::Command(CommandRequest { terms: None, key: key(who), id, command, rules: rules.clone() }))
+        (
+            label,
+            Write::Command(CommandRequest {
+                texts: Default::default(),
+                terms: None,
+                key: key(who),
+                id,
+                command,
+                rules: rules.clone(),
+            }),
+        )
     });
     let operations = requests::operations(post).into_iter().map(|(label, who, op)| (label, site.write(who, op)));
     for (label, write) in Vec::from_iter(operations.chain(commands)) {

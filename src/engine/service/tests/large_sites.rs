@@ -139,7 +139,14 @@ fn expire(site: &mut Site) -> usize {
     let action = Action::ExpireRemote(Hlc::ZERO, Hlc::at(Wall(site.host.wall.0 - DAY)));
     let id = site.host.timed_id();
     let rules = site.host.rules.clone();
-    let request = CommandRequest { terms: None, key: operator_key(), id, command: action.into(), rules };
+    let request = CommandRequest {
+        texts: Default::default(),
+        terms: None,
+        key: operator_key(),
+        id,
+        command: action.into(),
+        rules,
+    };
     let (outcomes, rows) = site.commit(vec![Write::Command(request)], limits::LOG_BLOCK_ENTRIES);
     let (WriteOutcome::Command(Ok(done)), cost) = (&outcomes[0].1, rows.cost.get()) else { panic!("{outcomes:?}") };
     cost + done.outcome.next.map_or(0, |_| expire(site))

@@ -120,7 +120,7 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
             "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
         )));
     }
-    let max = limits::EDIT_HISTORY_BYTES_MAX / cx.rules.hosts.max(1);
+    let max = limits::EDIT_HISTORY_BYTES_MAX / cx.texts.hosts.max(1);
     if convert::encode(&(&row.revisions, change)).len() > max {
         return Err(bad_request(format!(
             "the edits of the post {id} can have {max} bytes in all: delete it and write a new one"

@@ -30,7 +30,14 @@ pub(super) fn upgraded() -> Host {
 pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
     let command = Action::Operations(vec![op]).into();
     let rules = host.rules.clone();
-    let request = CommandRequest { key: key(ANN), id: id.parse().unwrap(), command, rules, terms: Some(terms) };
+    let request = CommandRequest {
+        texts: Default::default(),
+        key: key(ANN),
+        id: id.parse().unwrap(),
+        command,
+        rules,
+        terms: Some(terms),
+    };
     let WriteOutcome::Command(result) = host.write(Write::Command(request)) else { panic!("not a result") };
     result
 }
@@ -139,7 +146,14 @@ fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_hos
         [(BOB, post("first"), None), (ANN, Operation::follow("bob"), Some(sent_at(1)))].map(|(who, op, terms)| {
             let command = Action::Operations(vec![op]).into();
             let rules = slow.rules.clone();
-            Write::Command(CommandRequest { key: key(who), id: "queued".parse().unwrap(), command, rules, terms })
+            Write::Command(CommandRequest {
+                texts: Default::default(),
+                key: key(who),
+                id: "queued".parse().unwrap(),
+                command,
+                rules,
+                terms,
+            })
         });
     slow.commit(queued.into());
     assert!(follows_bob(&slow));

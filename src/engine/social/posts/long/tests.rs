@@ -17,8 +17,8 @@ fn long(letter: &str, count: usize) -> PostText {
 
 fn roomy(mut host: Host, version: u16) -> Host {
     host.write(Write::RaiseVersion(version));
-    host.rules.post_chars = Some(limits::LONG_POST_CHARS_MAX);
-    host.rules.hosts = 3;
+    host.texts.post_chars = Some(limits::LONG_POST_CHARS_MAX);
+    host.texts.hosts = 3;
     host
 }
 
