@@ -39,6 +39,8 @@ CLIENTS = 32
 # In seconds: longer than a gateway keeps an account, and than the last acknowledgement of a request is delayed.
 ABSENCE = 5.2
 GAP = 0.06
+# What a gateway logs for each call of a user, now and in earlier releases.
+CALL_MARKS = ["call key=Some", "call for_user=true"]
 COLUMNS = ["calls", "packets", "kB", "CPU ms"]
 Costs = list[float]
 
@@ -55,7 +57,7 @@ class Site:
         udp = [line.split() for line in Path("/proc/net/snmp").read_text().splitlines() if line.startswith("Udp:")]
         processes = [Path(f"/proc/{pid}") for pid in self.cluster.pids]
         return [
-            (self.cluster.folder / "up.log").read_text().count("call key=Some"),
+            sum(map((self.cluster.folder / "up.log").read_text().count, CALL_MARKS)),
             int(udp[1][udp[0].index("OutDatagrams")]),
             sum(int(read_words(process / "io")[3]) for process in processes) / 1_000,
             # This is the kernel's id of the CPU clock of a process.
