@@ -47,6 +47,12 @@ impl Remote {
         self.state.profile.remote.as_deref().cloned().unwrap_or_default()
     }
 
+    /// Whether a fetch may return a [cached](fetch_may_predate) document that is older than the stored one.
+    pub(super) fn is_newer_than_caches(&self, now: Wall) -> bool {
+        let delivered = self.state.profile.remote.as_ref().and_then(|profile| profile.delivered);
+        !self.state.is_deleted && delivered.is_some_and(|at| fetch_may_predate(at, now))
+    }
+
     /// Changes a part of the stored profile.
     pub(super) async fn amend(&self, change: impl FnOnce(&mut RemoteProfile)) -> ApiResult<()> {
         let mut profile = self.profile();
@@ -135,8 +141,9 @@ pub(super) async fn store_with(
     let before = stored(site, uri).await?;
     let known = before.as_ref().map(Remote::profile).unwrap_or_default();
     let reread = async || stored(site, uri).await?.ok_or_else(|| unavailable("The account is not stored yet"));
-    if let Some(before) = before.as_ref().filter(|before| source == Source::Fetch && !before.state.is_deleted)
-        && known.delivered.is_some_and(|at| fetch_may_predate(at, site.now()))
+    if let Some(before) = &before
+        && source == Source::Fetch
+        && before.is_newer_than_caches(site.now())
     {
         if details.is_some() {
             before.amend(|profile| profile.details = details).await?;

@@ -37,6 +37,27 @@ async fn a_block_ends_a_follow_for_good() {
 }
 
 #[test]
+fn a_blocked_follower_of_a_locked_account_must_ask_again() {
+    let (site, _) = start();
+    let [ann, dot, _] = site.users(["ann", "dot", "eve"]);
+    ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"locked": true}));
+    let follow = || dot.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &json!({}));
+    let reads = || {
+        let post = act(&ann, "statuses", "status=hush&visibility=private");
+        dot.ask("GET", &format!("/api/v1/statuses/{post}"), "").0 == 200
+    };
+    follow();
+    act(&ann, &format!("follow_requests/{}/authorize", dot.id), "");
+    assert!(reads());
+    for verb in ["block", "unblock"] {
+        act(&ann, &format!("accounts/{}/{verb}", dot.id), "");
+    }
+    assert!(!reads());
+    assert_eq!(follow()["requested"], true);
+    assert!(!reads(), "her earlier approval has ended too");
+}
+
+#[test]
 fn an_authors_own_thread_comes_first() {
     let (site, _) = start();
     let [ann, dot, _] = site.users(["ann", "dot", "eve"]);
@@ -50,6 +71,26 @@ fn an_authors_own_thread_comes_first() {
     let context = dot.get(&format!("/api/v1/statuses/{root}/context"));
     let ids = Value::from_iter(context["descendants"].as_array().unwrap().iter().map(|status| status["id"].clone()));
     assert_eq!(ids, json!([second, third, comment, answer, aside]));
+}
+
+#[test]
+fn a_thread_longer_than_any_page_has_each_post_once() {
+    let (site, _) = start();
+    let [ann, dot, _] = site.users(["ann", "dot", "eve"]);
+    let reply = |user, parent: &str| act(user, "statuses", &format!("status=so&in_reply_to_id={parent}"));
+    let mut own = vec![act(&ann, "statuses", "status=first")];
+    let mut comments = Vec::new();
+    for last in 0..60 {
+        comments.push(reply(&dot, &own[last]));
+        own.push(reply(&ann, &own[last]));
+    }
+    // An app continues a thread by opening the last post that it has.
+    for opened in [0, 25, 60] {
+        let context = dot.get(&format!("/api/v1/statuses/{}/context", own[opened]));
+        let ids = |part: &str| Value::from_iter(context[part].as_array().unwrap().iter().map(|one| one["id"].clone()));
+        assert_eq!(ids("ancestors"), json!(own[..opened]));
+        assert_eq!(ids("descendants"), json!([&own[opened + 1..], &comments[opened..]].concat()));
+    }
 }
 
 #[test]

@@ -194,7 +194,26 @@ fn the_quoted_author_reads_and_revokes(Neighbours { ann, dot, near, far }: &Neig
     }
 }
 
+/// Nobody on Cy's server follows Dot.
+fn a_revocation_reaches_a_server_that_only_fetched_the_post(Neighbours { dot, near, far, .. }: &Neighbours) {
+    let post = dot.post("quotable");
+    far.fetch_as("cy", &text(&post["uri"]));
+    // The fetch is recorded after its response. This edit arrives once it is.
+    dot.call("PUT", &path(&post, ""), "", &json!({"status": "still quotable"}));
+    far.take("Update");
+    let note = near.create("bob", "look", json!({"quote": post["uri"]}));
+    near.deliver("bob", json!({"type": "QuoteRequest", "object": post["uri"], "instrument": note}));
+    let stamp = near.take("Accept")["result"].clone();
+    dot.call("POST", &path(&post, &format!("/quotes/{}/revoke", text(&copy(dot, &note)["id"]))), "", &json!({}));
+    assert_eq!(far.take("Delete")["object"], stamp);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn consent_to_a_quote_reaches_all_its_readers() {
-    Neighbours::run(&[a_quote_is_approved_and_revoked, the_quoted_author_reads_and_revokes]).await;
+    Neighbours::run(&[
+        a_quote_is_approved_and_revoked,
+        the_quoted_author_reads_and_revokes,
+        a_revocation_reaches_a_server_that_only_fetched_the_post,
+    ])
+    .await;
 }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
+use super::peer::{Peer, uri};
 use super::{list, site, until, user};
 use gaggle_testkit::http::forms::with_scopes;
 use gaggle_testkit::processes::app::text;
@@ -60,6 +61,7 @@ async fn users_and_operators_federate_on_the_command_line() {
     until_shown(&here, "federation status --json", "\"ready\":true").await;
     Box::pin(follow_and_read(&here, &there)).await;
     Box::pin(mention_and_report(&here, &there)).await;
+    Box::pin(reply_to_a_quote(&here)).await;
     Box::pin(import_lists(&here, &there)).await;
     Box::pin(block_and_allow(&here, &there)).await;
     Box::pin(diagnose_and_configure(&here)).await;
@@ -149,6 +151,29 @@ async fn mention_and_report(here: &Single, there: &Single) {
     assert_eq!(json(here, "list").await["blocked"], json!([carl]));
     ok(here, &format!("unfollow {bob}")).await;
     until_shown(there, "list", "followers (0)").await;
+}
+
+/// Ann may read Bob's followers-only quote of her post, although it does not mention her.
+async fn reply_to_a_quote(here: &Single) {
+    let peer = Peer::start(here.gateway()).await;
+    peer.actor("bob", json!({}));
+    let quoted = publish(here, "Quote_me").await;
+    let note = block_in_place(|| {
+        let flo = user(here, "flo");
+        let to = json!([peer.url("bob/followers"), uri(&flo)]);
+        let tag = json!([{"type": "Mention", "href": uri(&flo)}]);
+        let note = peer.create("bob", "Look", json!({"quote": quoted, "to": to, "tag": tag}));
+        peer.deliver("bob", json!({"type": "QuoteRequest", "object": quoted, "instrument": note}));
+        text(&note["id"])
+    });
+    until_shown(here, &format!("thread {note}"), "Look").await;
+    ok(here, "login flo").await;
+    for options in ["--visibility direct", "--visibility followers", "--json"] {
+        ok(here, &format!("reply {note} Hush {options}")).await;
+    }
+    assert_eq!(ok(here, &format!("thread {note}")).await.out.matches("Hush").count(), 3);
+    ok(here, "login ann").await;
+    assert!(!ok(here, &format!("thread {note}")).await.out.contains("Hush"));
 }
 
 /// A row for another server must never mean the local account with the same name.

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
+use super::admin::add_rule;
 use super::neighbours::{Neighbours, edited};
 use super::outages::three_hosts;
 use super::peer::{Peer, copy, path, uri, with};
-use super::{id_of, send, user_at};
+use super::{id_of, send, until, user_at};
 use gaggle_base::limits;
 
 const NOTHING: [&str; 0] = [];
@@ -80,6 +81,17 @@ fn one_sender_has_a_budget(all @ Neighbours { near, .. }: &Neighbours) {
     assert!((most..most + 10).contains(&all.reached_far().len()));
 }
 
+/// This check comes last, because it leaves Bob's server blocked.
+fn a_blocked_server_deletes_only_here(all @ Neighbours { ann, near, .. }: &Neighbours) {
+    let note = boosted(all, "before the block");
+    let status = copy(ann, &note);
+    let is_shown = || ann.ask("GET", &path(&status, ""), "").0 == 200;
+    add_rule(ann, "block", json!({"domain": near.domain, "severity": "suspend"}));
+    until(false, is_shown);
+    all.signed("bob", "Delete", &note["id"]);
+    assert!(!all.reached_far().contains(&"Delete".to_owned()));
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn signed_public_activities_are_forwarded() {
     Neighbours::run(&[
@@ -87,6 +99,7 @@ async fn signed_public_activities_are_forwarded() {
         a_reply_is_forwarded_once,
         nothing_else_is_forwarded,
         one_sender_has_a_budget,
+        a_blocked_server_deletes_only_here,
     ])
     .await;
 }

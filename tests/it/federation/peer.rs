@@ -228,6 +228,17 @@ impl Peer {
 
     /// [`Self::deliver`], perhaps with a further signed header.
     pub(super) fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
+        self.deliver_expecting(202, name, activity, further)
+    }
+
+    /// [`Self::deliver_with`], for a response with any status.
+    pub(super) fn deliver_expecting(
+        &self,
+        status: u16,
+        name: &str,
+        activity: Value,
+        further: Option<(&'static str, String)>,
+    ) -> Value {
         let activity = with(json!({"id": self.new_id(name), "actor": self.url(name), "to": PUBLIC}), activity);
         let inbox = format!("http://{}/inbox", self.site.gateways[0]);
         let body = format!("{activity:#}");
@@ -244,7 +255,7 @@ impl Peer {
         let request =
             headers.into_iter().fold(self.site.agent.post(inbox), |request, (name, value)| request.header(name, value));
         let mut response = request.send(body).unwrap();
-        assert_eq!(response.status().as_u16(), 202, "{activity}: {:?}", response.body_mut().read_to_string());
+        assert_eq!(response.status().as_u16(), status, "{activity}: {:?}", response.body_mut().read_to_string());
         activity
     }
 

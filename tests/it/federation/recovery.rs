@@ -193,25 +193,34 @@ async fn no_failed_fetch_is_final() {
 fn an_account_is_hidden_while_its_server_suspends_it(peer: &Peer, ann: &App) {
     let bob = peer.followed_by("bob", ann);
     let status = copy(ann, &peer.create("bob", "spam", json!({})));
-    for sign in ["update", "post"] {
-        peer.act("bob", "Update", &peer.actor("bob", json!({"suspended": true})));
-        peer.create("bob", "more spam", json!({}));
-        assert!(!is_shown(ann, &status), "{sign}");
-        let actor = peer.actor("bob", json!({}));
-        ann.ask("GET", &format!("/api/v2/search?resolve=true&q={}", peer.handle("bob")), "");
-        assert!(!is_shown(ann, &status), "a search may get a document from before the suspension");
-        match sign {
-            "update" => peer.act("bob", "Update", &actor),
-            _ => peer.create("bob", "back", json!({})),
-        };
-        assert!(is_shown(ann, &status), "{sign}");
-    }
+    peer.act("bob", "Update", &peer.actor("bob", json!({"suspended": true})));
+    peer.create("bob", "more spam", json!({}));
+    assert!(!is_shown(ann, &status));
+    // His server's cache may still have this document from before the suspension.
+    let actor = peer.actor("bob", json!({}));
+    ann.ask("GET", &format!("/api/v2/search?resolve=true&q={}", peer.handle("bob")), "");
+    let create = json!({"type": "Create", "object": peer.note("bob", "back", json!({}))});
+    let create = peer.deliver_expecting(503, "bob", create, None);
+    assert!(!is_shown(ann, &status), "neither a search nor a queued post lifts the suspension");
+    peer.act("bob", "Update", &actor);
+    peer.deliver("bob", create);
     assert_eq!(home(ann), ["spam", "back"]);
     ann.call("POST", &format!("/api/v1/admin/accounts/{bob}/action"), "", &json!({"type": "suspend"}));
     for suspended in [true, false] {
         peer.act("bob", "Update", &peer.actor("bob", json!({"suspended": suspended})));
     }
     assert!(!is_shown(ann, &status), "his server cannot lift a moderator's suspension");
+}
+
+/// No `Update` has brought this suspension, so the next document cannot be older.
+fn a_post_lifts_a_suspension_that_has_ended(peer: &Peer, ann: &App) {
+    peer.actor("sue", json!({"suspended": true}));
+    peer.create("sue", "spam", json!({}));
+    peer.actor("sue", json!({}));
+    let note = peer.create("sue", "back", json!({}));
+    let id = id_of(ann, &peer.handle("sue"));
+    let posts = list(ann, &format!("accounts/{id}/statuses"));
+    assert_eq!(json!([posts.len(), posts[0]["uri"]]), json!([1, note["id"]]));
 }
 
 fn an_account_is_deleted_if_its_server_confirms_that(peer: &Peer, ann: &App) {
@@ -235,5 +244,10 @@ fn an_account_is_deleted_if_its_server_confirms_that(peer: &Peer, ann: &App) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_account_is_as_its_server_says() {
-    run(&[an_account_is_hidden_while_its_server_suspends_it, an_account_is_deleted_if_its_server_confirms_that]).await;
+    run(&[
+        an_account_is_hidden_while_its_server_suspends_it,
+        a_post_lifts_a_suspension_that_has_ended,
+        an_account_is_deleted_if_its_server_confirms_that,
+    ])
+    .await;
 }
