@@ -40,6 +40,7 @@ use crate::core::monitoring::reports::Reports;
 use crate::core::monitoring::transitions::Transitions;
 use crate::core::replication::relay::Relay;
 use crate::core::requests::director::Director;
+use crate::core::requests::feeds::NewFeed;
 use crate::core::requests::sessions::Sessions;
 use crate::core::serving::Serving;
 use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
@@ -286,10 +287,11 @@ impl Node {
             Input::Client { client, request } => self.on_request(now, client, request, None, out),
             Input::Act { client, request, terms } => self.on_request(now, client, request, Some(terms), out),
             Input::FeedOpened { client, feed, list, token, since } => {
-                self.on_feed(now, client, feed, list.into(), (token, since), out)
+                self.on_feed(now, NewFeed { id: feed, client, request: list.into(), seen: token.vector, since }, out);
             }
             Input::StreamOpened { client, feed, key, kind, token, since } => {
-                self.on_feed(now, client, feed, StreamRequest { key, kind, scope: Scope::All }, (token, since), out);
+                let request = StreamRequest { key, kind, scope: Scope::All };
+                self.on_feed(now, NewFeed { id: feed, client, request, seen: token.vector, since }, out);
             }
             Input::FeedWritten { feed } => {
                 if let Some(primary) = self.serving.primary_mut() {

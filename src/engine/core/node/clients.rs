@@ -2,17 +2,18 @@
 
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank, ReadId};
+use crate::core::requests::feeds::NewFeed;
 use crate::core::requests::waiting_requests::ClientRequest;
 use crate::core::share::Share;
 use crate::dispatch::query::{is_for_operators, reads_secrets};
 use crate::service::feed::StreamStep;
 use crate::service::query::{Answer, Question};
-use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame, StreamRequest};
+use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame};
 use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{ClientId, Epoch, FeedId, ProcessId, SessionToken, VersionVector};
+use gaggle_base::id::{ClientId, Epoch, ProcessId, SessionToken, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now};
 use gaggle_protocol::model::record::{operator_id, operator_key};
@@ -256,28 +257,20 @@ impl Node {
     }
 
     /// Opens a stream at the primary, or ends it at once with an error.
-    pub(super) fn on_feed(
-        &mut self,
-        now: Now,
-        client: ClientId,
-        feed: FeedId,
-        list: StreamRequest,
-        (token, since): (SessionToken, VersionVector),
-        out: &mut Outputs,
-    ) {
+    pub(super) fn on_feed(&mut self, now: Now, new: NewFeed, out: &mut Outputs) {
         let checked = self
-            .check_length(&token.vector)
-            .and_then(|()| self.check_length(&since))
+            .check_length(&new.seen)
+            .and_then(|()| self.check_length(&new.since))
             .and(self.check_has_data(now.mono));
-        let caller = checked.and_then(|()| self.sessions.log_in(now.mono, client, list.key));
+        let caller = checked.and_then(|()| self.sessions.log_in(now.mono, new.client, new.request.key));
         let refusal = match (caller, self.serving.open_primary()) {
             (Ok((key, share)), Some(primary)) => {
-                return primary.open_feed(now.mono, feed, list, (client, key, share), (token, since), out);
+                return primary.open_feed(now.mono, new, key, share, out);
             }
             (Ok(_), None) => self.not_serving(),
             (Err(refusal), _) => refusal,
         };
-        out.push(Output::Feed { feed, frame: FeedFrame::Ended(refusal) });
+        out.push(Output::Feed { feed: new.id, frame: FeedFrame::Ended(refusal) });
     }
 
     /// Drops the state of a client that has disconnected.

@@ -2,24 +2,18 @@
 
 use super::Primary;
 use crate::core::io::{Output, Outputs, ReadId};
+use crate::core::requests::feeds::NewFeed;
 use crate::core::share::Share;
 use crate::service::feed::StreamStep;
-use crate::wire::client::{FeedFrame, StreamRequest};
+use crate::wire::client::FeedFrame;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{ClientId, FeedId, PublicKey, SessionToken, UserId, VersionVector};
+use gaggle_base::id::{ClientId, FeedId, PublicKey, UserId, VersionVector};
 use gaggle_base::time::Instant;
 
 impl Primary {
     /// Opens a stream, unless a limit is reached.
-    pub(crate) fn open_feed(
-        &mut self,
-        now: Instant,
-        feed: FeedId,
-        list: StreamRequest,
-        (client, key, share): (ClientId, PublicKey, Share),
-        (token, since): (SessionToken, VersionVector),
-        out: &mut Outputs,
-    ) {
+    pub(crate) fn open_feed(&mut self, now: Instant, new: NewFeed, key: PublicKey, share: Share, out: &mut Outputs) {
+        let feed = new.id;
         if !self.feeds.has_room(share) {
             let message = "too many streams: close one, or try another host";
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
@@ -28,11 +22,11 @@ impl Primary {
         // A stream that must wait counts as anonymous, because only its first read shows whether the key has an
         // account.
         let shown = self.progress.high_watermark();
-        let would_wait = !shown.covers(&token.vector) || !shown.covers(&since);
+        let would_wait = !shown.covers(&new.seen) || !shown.covers(&new.since);
         if would_wait && !self.feeds.has_room_for_nameless() {
             return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
         }
-        self.feeds.open(now, (feed, list), (client, UserId::of(&key), share), token.vector, since);
+        self.feeds.open(now, new, UserId::of(&key), share);
         self.feeds.advance_one(feed, self.progress.high_watermark(), out);
     }
 

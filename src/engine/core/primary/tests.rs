@@ -3,6 +3,7 @@
 use super::*;
 use crate::core::io::Length;
 use crate::core::replication::retention::Retention;
+use crate::core::requests::feeds::NewFeed;
 use crate::core::testing::{at, committed, origin, store_state, upto};
 use crate::service::admission::{Accepted, WriteOp};
 use crate::service::commit::StoreDisk;
@@ -87,16 +88,15 @@ fn busy(out: &Outputs) -> Vec<(u64, u64)> {
 fn waiting_streams_leave_capacity_for_registered_users() {
     let mut primary = alone();
     let mut open = |number: u64, seen| {
-        let whose = (ClientId(number), PublicKey([1; 32]), share_of(number));
+        let new = NewFeed {
+            id: FeedId(number),
+            client: ClientId(number),
+            request: LiveList::Home.into(),
+            seen: VersionVector::new(),
+            since: upto(seen),
+        };
         let mut out = Outputs::new();
-        primary.open_feed(
-            at(1).mono,
-            FeedId(number),
-            LiveList::Home.into(),
-            whose,
-            (SessionToken::default(), upto(seen)),
-            &mut out,
-        );
+        primary.open_feed(at(1).mono, new, PublicKey([1; 32]), share_of(number), &mut out);
         out
     };
     assert_eq!((0..).take_while(|number| open(*number, 9).is_empty()).count(), limits::NAMELESS_FEEDS_MAX);

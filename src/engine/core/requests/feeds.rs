@@ -45,6 +45,18 @@ const SINGLE_READS_MAX: usize = 4;
 /// The step of each stream and the cursor reached, or why all of them end.
 type ReadResult = Result<(Vec<StreamStep>, VersionVector), Refusal>;
 
+/// A stream that a client asks for.
+#[derive(Debug)]
+pub(crate) struct NewFeed {
+    pub(crate) id: FeedId,
+    pub(crate) client: ClientId,
+    pub(crate) request: StreamRequest,
+    /// What its client has seen.
+    pub(crate) seen: VersionVector,
+    /// The position after which it begins.
+    pub(crate) since: VersionVector,
+}
+
 #[derive(Debug)]
 struct Feed {
     client: ClientId,
@@ -164,16 +176,9 @@ impl Feeds {
         self.counts.total() < limits::NAMELESS_FEEDS_MAX
     }
 
-    /// Adds a detached stream that begins after `since`. `token` is what its client has seen.
-    pub(crate) fn open(
-        &mut self,
-        now: Instant,
-        (feed, StreamRequest { key, kind, scope }): (FeedId, StreamRequest),
-        (client, user, share): (ClientId, UserId, Share),
-        token: VersionVector,
-        since: VersionVector,
-    ) {
-        let mut seen = token;
+    /// Adds a detached stream.
+    pub(crate) fn open(&mut self, now: Instant, new: NewFeed, user: UserId, share: Share) {
+        let NewFeed { id: feed, client, request: StreamRequest { key, kind, scope }, mut seen, since } = new;
         seen.merge(&since);
         let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
         let account = if let Share::Person(person) = share { Some(person) } else { None };

@@ -11,6 +11,7 @@ use crate::service::export::ExportCursor;
 use crate::service::query::{Answer, LiveList, Profile};
 use crate::service::set::Setting;
 use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, Life, PrimaryStatus};
+use gaggle_base::id::FeedId;
 use gaggle_base::id::{Origin, PublicKey, UserId};
 use gaggle_base::time::{Hlc, Instant};
 

@@ -13,10 +13,24 @@ use gaggle_base::time::Hlc;
 
 const FEED: FeedId = FeedId(1);
 
-/// The identity of a client that belongs to the user with this number.
-fn identity(client: u64, person: u64) -> (ClientId, UserId, Share) {
-    let user = UserId::of(&PublicKey(blake3::hash(&person.to_le_bytes()).into()));
-    (ClientId(client), user, Share::Person(user))
+fn user(person: u64) -> UserId {
+    UserId::of(&PublicKey(blake3::hash(&person.to_le_bytes()).into()))
+}
+
+/// A stream with this number, of the client with the same number, which has seen nothing.
+fn new_feed(number: u64, list: LiveList) -> NewFeed {
+    NewFeed {
+        id: FeedId(number),
+        client: ClientId(number),
+        request: list.into(),
+        seen: VersionVector::new(),
+        since: VersionVector::new(),
+    }
+}
+
+/// Opens a stream for the user with this number.
+fn open_for(feeds: &mut Feeds, person: u64, new: NewFeed) {
+    feeds.open(at(0).mono, new, user(person), Share::Person(user(person)));
 }
 
 /// A vector with these numbers of entries from the hosts `a` and `b`.
@@ -28,7 +42,7 @@ fn held(a: u64, b: u64) -> VersionVector {
 /// A primary's streams, with one stream that resumes after `since` and whose client has seen `token`.
 fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
     let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
-    feeds.open(at(0).mono, (FEED, LiveList::Home.into()), identity(1, 1), token, since);
+    open_for(&mut feeds, 1, NewFeed { id: FEED, seen: token, since, ..new_feed(1, LiveList::Home) });
     feeds
 }
 
@@ -143,13 +157,7 @@ fn anonymous_clients_cannot_use_all_stream_slots() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let places = u64::try_from(limits::NAMELESS_FEEDS_MAX).unwrap();
     for number in 0..=places {
-        feeds.open(
-            at(0).mono,
-            (FeedId(number), LiveList::Everybody.into()),
-            identity(number, number),
-            VersionVector::new(),
-            VersionVector::new(),
-        );
+        open_for(&mut feeds, number, new_feed(number, LiveList::Everybody));
     }
     let mut out = Outputs::new();
     feeds.advance(.., &held(1, 0), &mut out);
@@ -163,18 +171,12 @@ fn anonymous_clients_cannot_use_all_stream_slots() {
 fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let shown = held(1, 0);
-    let share = identity(0, 1).2;
+    let share = Share::Person(user(1));
     let mut reads = Vec::new();
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
         let feed = FeedId(number);
         let client = ClientId(number);
-        feeds.open(
-            at(0).mono,
-            (feed, LiveList::Home.into()),
-            identity(number, 1),
-            VersionVector::new(),
-            VersionVector::new(),
-        );
+        open_for(&mut feeds, 1, new_feed(number, LiveList::Home));
         reads.extend(advance(&mut feeds, &shown));
         if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
     }
@@ -186,8 +188,7 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
 /// Public streams with these numbers, which have completed their first read at this cursor.
 fn open_at(feeds: &mut Feeds, numbers: std::ops::Range<u64>, cursor: &VersionVector) {
     for number in numbers {
-        let request = (FeedId(number), LiveList::Everybody.into());
-        feeds.open(at(0).mono, request, identity(number, number), VersionVector::new(), cursor.clone());
+        open_for(feeds, number, NewFeed { since: cursor.clone(), ..new_feed(number, LiveList::Everybody) });
     }
     let (read, _) = advance(feeds, cursor).unwrap();
     finish(feeds, read, &[], cursor);
@@ -282,7 +283,8 @@ fn streams_that_open_together_share_a_read() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let mut out = Outputs::new();
     for id in 0..100 {
-        feeds.open(at(0).mono, (FeedId(id), LiveList::Home.into()), identity(1, id), held(1, 0), held(1, 0));
+        let new = NewFeed { client: ClientId(1), seen: held(1, 0), since: held(1, 0), ..new_feed(id, LiveList::Home) };
+        open_for(&mut feeds, id, new);
         feeds.advance_one(FeedId(id), &held(2, 0), &mut out);
     }
     feeds.advance(.., &held(2, 0), &mut out);
