@@ -139,16 +139,16 @@ async fn send_requests(
     let mut progress = tokio::time::interval(PROGRESS_INTERVAL);
     loop {
         tokio::select! {
-                    finished = running.join_next() => match finished {
-                        Some(finished) => measurements.merge(finished??)?,
-                        None => break,
-                    },
-                    _ = progress.tick() => {
-                        let count = responses.load(Ordering::Relaxed);
-        let elapsed = schedule.elapsed();
-                        reporter.progress(&format!("{} s: {:.0} operations/s", elapsed.as_secs(), per_second(count, elapsed)));
-                    }
-                }
+            finished = running.join_next() => match finished {
+                Some(finished) => measurements.merge(finished??)?,
+                None => break,
+            },
+            _ = progress.tick() => {
+                let count = responses.load(Ordering::Relaxed);
+                let elapsed = schedule.elapsed();
+                reporter.progress(&format!("{} s: {:.0} operations/s", elapsed.as_secs(), per_second(count, elapsed)));
+            }
+        }
     }
     reporter.progress("");
     Ok((measurements, schedule.elapsed()))

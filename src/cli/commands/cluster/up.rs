@@ -231,52 +231,52 @@ async fn watch(
     let mut next_recheck = now();
     let result = loop {
         tokio::select! {
-                    event = events.recv() => match event {
-                        Some(ChildEvent::Failed { id, status, message }) => {
-                            view.failed.insert(id);
-                            let failure = cannot_start(id, status, &message);
-                            if view.hosts_left(&file.topology, hosts).is_empty() {
-                                break Err(failure);
-                            }
-                            view.failure(file, id, &failure)?;
-                            view.look(&file.topology, hosts)?;
-                        }
-                        Some(event) => {
-                            if let ChildEvent::Ready { id } = &event {
-                                file.clear_start_failure();
-                                view.forget_failure(&file.topology, *id);
-                            }
-                            view.event(&event)?;
-                            view.look(&file.topology, hosts)?;
-                        }
-                        None => break Err(Failure::failed("all processes exited").hint("see the log above")),
-                    },
-                    Some(status) = statuses.recv() => {
-                        if let Some((mut status, health)) = status {
-                            view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
-                            if now() >= next_recheck {
-                                let (alarms, in_force) = file.recheck(&status);
-                                next_recheck = now() + if alarms.is_empty() && in_force.is_some() { RECHECK } else { Duration::ZERO };
-                                status.alarms.extend(alarms);
-                                view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
-                            }
-                            // It may have been taken out of the topology file.
-                            view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
-                            view.status = Some(status);
-        view.answered = now();
-                        }
-                        view.look(&file.topology, hosts)?;
-                        view.draw()?;
-                        if started.elapsed() > HOLD_MAX {
-                            view.release_log();
-                        }
+            event = events.recv() => match event {
+                Some(ChildEvent::Failed { id, status, message }) => {
+                    view.failed.insert(id);
+                    let failure = cannot_start(id, status, &message);
+                    if view.hosts_left(&file.topology, hosts).is_empty() {
+                        break Err(failure);
                     }
-                    link = &mut link, if view.ready.is_some() => {
-                        view.link(link)?;
-                        view.release_log();
-                    }
-                    () = &mut stop => break Ok(()),
+                    view.failure(file, id, &failure)?;
+                    view.look(&file.topology, hosts)?;
                 }
+                Some(event) => {
+                    if let ChildEvent::Ready { id } = &event {
+                        file.clear_start_failure();
+                        view.forget_failure(&file.topology, *id);
+                    }
+                    view.event(&event)?;
+                    view.look(&file.topology, hosts)?;
+                }
+                None => break Err(Failure::failed("all processes exited").hint("see the log above")),
+            },
+            Some(status) = statuses.recv() => {
+                if let Some((mut status, health)) = status {
+                    view.gateways(&health, &view.hosts_left(&file.topology, hosts))?;
+                    if now() >= next_recheck {
+                        let (alarms, in_force) = file.recheck(&status);
+                        next_recheck = now() + if alarms.is_empty() && in_force.is_some() { RECHECK } else { Duration::ZERO };
+                        status.alarms.extend(alarms);
+                        view.removals = in_force.map_or(view.removals, |file| file.retention_warnings());
+                    }
+                    // It may have been taken out of the topology file.
+                    view.missing.retain(|missing, _| status.hosts.iter().any(|host| host.name == *missing));
+                    view.status = Some(status);
+                    view.answered = now();
+                }
+                view.look(&file.topology, hosts)?;
+                view.draw()?;
+                if started.elapsed() > HOLD_MAX {
+                    view.release_log();
+                }
+            }
+            link = &mut link, if view.ready.is_some() => {
+                view.link(link)?;
+                view.release_log();
+            }
+            () = &mut stop => break Ok(()),
+        }
     };
     asking.abort();
     view.release_log();

@@ -97,9 +97,9 @@ proptest::proptest! {
         bytes in 0..8_000_usize,
     ) {
         let mut cache = Cache::with_bytes(bytes);
-let mut store = Snapshot::default();
+        let mut store = Snapshot::default();
         let shared = RefCell::new(&mut cache);
-let mut readers = <[Snapshot; 3]>::default();
+        let mut readers = <[Snapshot; 3]>::default();
         for (action, number, size, reader) in steps {
             match action {
                 0 => {
@@ -110,9 +110,9 @@ let mut readers = <[Snapshot; 3]>::default();
                 4..8 => readers[reader] = store.clone(),
                 _ => {
                     let rows = &readers[reader];
-let prefix = &list(number)[..usize::from(size)];
+                    let prefix = &list(number)[..usize::from(size)];
                     let memo = Memo::open(&shared, rows).unwrap();
-let expected = items(rows, prefix);
+                    let expected = items(rows, prefix);
                     assert_eq!(memo.get(rows, (number, size), |rows| items(rows, prefix)), expected);
                     let has_any = |rows: &dyn Rows| rows.has_any(Table::Topics, prefix, &keys::end(prefix));
                     assert_eq!(memo.get(rows, (number, size), has_any), !expected.is_empty());

@@ -82,7 +82,7 @@ proptest! {
     #[test]
     fn any_order_and_repetition_gives_the_same_rows((set, shuffled, _) in orders()) {
         let mut one = Tables::default();
-let mut other = Tables::default();
+        let mut other = Tables::default();
         apply_all(&mut one, &set);
         apply_all(&mut other, &shuffled);
         // Meta is compared decoded: a digest that has returned to zero has a row there, and one that was always zero

@@ -166,7 +166,7 @@ proptest! {
         }
         let set = entries(&recipes);
         let mut all = Host::new("x", WALL);
-let mut some = Host::new("y", WALL);
+        let mut some = Host::new("y", WALL);
         for (host, held) in ["a", "b", "c"].into_iter().zip(held) {
             let own: Vec<Entry> = set.iter().filter(|entry| entry.id.origin == origin(host)).cloned().collect();
             prop_assert_eq!(all.write(Write::Batch(batch(host, 1, &own))), WriteOutcome::Done);

@@ -472,7 +472,7 @@ proptest! {
         let mut entries: Vec<_> = hosts.iter().flat_map(|host| host.rows.table(Table::Log)).enumerate().collect();
         entries.sort_by_cached_key(|(index, _)| *blake3::keyed_hash(&seed, &index.to_le_bytes()).as_bytes());
         let mut shuffled = Tables::default();
-let mut trim = Hlc::ZERO;
+        let mut trim = Hlc::ZERO;
         for (_, (_, bytes)) in entries {
             let entry = entry::decode::<Payload>(&bytes).unwrap();
             merge::apply(&mut Digested::new(&mut shuffled, Table::Posts), &mut trim, &entry);

@@ -119,27 +119,27 @@ mod tests {
     use crate::replica::memory_tables::Tables;
 
     proptest! {
-            #![proptest_config(ProptestConfig::with_cases(16))]
+        #![proptest_config(ProptestConfig::with_cases(16))]
 
-            #[test]
-            fn a_prefix_finds_exactly_the_slices_of_its_terms(
-                terms in prop::collection::vec(("[abé]{1,9}z{0,40}", 0..u8::MAX), 0..1_500),
-                others in prop::collection::vec("[abcé]{1,9}z?", 200),
-                has_slices: bool,
-            ) {
-                let mut rows = Tables::default();
-    let dictionary = Dictionary { name: b"j1".into(), has_slices };
-                dictionary.write(&mut rows, terms.iter().map(|(term, slice)| (term.as_str(), *slice)));
-                Dictionary { name: b"j2".into(), has_slices }.write(&mut rows, others.iter().map(String::as_str).zip(0..));
-                for prefix in others.iter().chain(terms.iter().map(|(term, _)| term).take(200)) {
-                    let expected = terms.iter().filter(|(term, _)| term.starts_with(prefix));
-                    let expected = BTreeSet::from_iter(expected.map(|(_, slice)| slice * u8::from(has_slices)));
-                    assert_eq!(dictionary.slices_with(&rows, prefix), expected, "{prefix}");
-                }
-                dictionary.delete(&mut rows);
-                assert!(!rows.has_any(Table::Meta, b"j1", b"j2") && rows.has_any(Table::Meta, b"j2", b"j3"));
+        #[test]
+        fn a_prefix_finds_exactly_the_slices_of_its_terms(
+            terms in prop::collection::vec(("[abé]{1,9}z{0,40}", 0..u8::MAX), 0..1_500),
+            others in prop::collection::vec("[abcé]{1,9}z?", 200),
+            has_slices: bool,
+        ) {
+            let mut rows = Tables::default();
+            let dictionary = Dictionary { name: b"j1".into(), has_slices };
+            dictionary.write(&mut rows, terms.iter().map(|(term, slice)| (term.as_str(), *slice)));
+            Dictionary { name: b"j2".into(), has_slices }.write(&mut rows, others.iter().map(String::as_str).zip(0..));
+            for prefix in others.iter().chain(terms.iter().map(|(term, _)| term).take(200)) {
+                let expected = terms.iter().filter(|(term, _)| term.starts_with(prefix));
+                let expected = BTreeSet::from_iter(expected.map(|(_, slice)| slice * u8::from(has_slices)));
+                assert_eq!(dictionary.slices_with(&rows, prefix), expected, "{prefix}");
             }
+            dictionary.delete(&mut rows);
+            assert!(!rows.has_any(Table::Meta, b"j1", b"j2") && rows.has_any(Table::Meta, b"j2", b"j3"));
         }
+    }
 
     #[test]
     fn a_page_has_its_released_bytes() {

@@ -160,7 +160,7 @@ proptest! {
     ) {
         let logs = logs(&recipes);
         let mut one = reader("x", &logs);
-let mut other = reader("y", &logs);
+        let mut other = reader("y", &logs);
         let mut cursor = timeline(&one.rows, &one.store_state().vector, 20, None, None, None).cursor;
         let mut delivered = Vec::new();
         for (which, count) in first {
@@ -193,13 +193,13 @@ let mut other = reader("y", &logs);
     fn a_stream_delivers_the_same_after_the_log_is_truncated(actions in actions(), seen in prop::array::uniform3(0..12_u64), step in 1..9_usize) {
         let logs = logs_with_follows(&actions);
         let whole = host_with_all(&logs);
-let mut short = host_with_all(&logs);
+        let mut short = host_with_all(&logs);
         let shown = whole.store_state().vector;
         prop_assert_eq!(short.write(Write::Truncate(shown.clone())), WriteOutcome::Done);
         let since: VersionVector = ["a", "b", "c"].into_iter().zip(seen).map(|(host, seq)| (origin(host), Seq(seq))).collect();
         let delivered = |host: &Host, step: usize| {
             let mut from = since.clone();
-let mut delivered = Vec::new();
+            let mut delivered = Vec::new();
             while !from.covers(&shown) {
                 let feeds = [home(1, 1)];
                 let (steps, reached) = advance_by(step, usize::MAX, &host.rows, &from, &shown, &feeds);

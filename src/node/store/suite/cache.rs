@@ -124,7 +124,7 @@ proptest! {
         let store = with_journal(folder.path(), 4 << 10);
         let epoch = store.take_epoch(&writer("W5", 5)).unwrap().epoch;
         let mut script = Script::default();
-let mut cache = Cache::default();
+        let mut cache = Cache::default();
         let commit = |writes: Vec<Write>| {
             store.commit(epoch, Wall(1_000), writes.into_iter().map(|write| (WriteId(1), write)).collect()).unwrap();
         };

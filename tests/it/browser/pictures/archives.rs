@@ -8,7 +8,7 @@ use gaggle_testkit::samples::archives as samples;
 async fn an_archive_is_imported_in_settings_and_downloaded_again() {
     in_browser(|driver, gateway| {
         let folder = tempfile::tempdir().unwrap();
-let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
         ann.open(&format!("{gateway}/settings"));
         let import = |name: &str, bytes: &[u8], expected: &str| {
             let path = folder.path().join(name);

@@ -270,7 +270,7 @@ proptest! {
         let mut digests = BTreeSet::new();
         for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
             let mut by_log = current("e", Some(&first));
-let mut by_snapshot = current("f", None);
+            let mut by_snapshot = current("f", None);
             for at in order {
                 by_log.pull(&hosts[at]);
                 by_snapshot.apply(&snapshot_parts(&hosts[at]));

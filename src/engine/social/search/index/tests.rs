@@ -262,7 +262,7 @@ proptest! {
     #[test]
     fn a_search_finds_the_same_with_and_without_the_index(steps in prop::collection::vec(step(), 100..300)) {
         let mut host = three_users();
-let mut other = Host::new("b", 2);
+        let mut other = Host::new("b", 2);
         let mut posts = Vec::new();
         other.pull(&host);
         for step in steps {

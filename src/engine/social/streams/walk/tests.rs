@@ -306,7 +306,7 @@ proptest! {
         other.pull(&one);
         let start = one.store_state().vector;
         let mut hosts = [one, other];
-let mut posts = Vec::new();
+        let mut posts = Vec::new();
         for (at, action) in actions.iter().enumerate() {
             if at == meet {
                 let [one, other] = &mut hosts;

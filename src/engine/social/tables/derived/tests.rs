@@ -79,9 +79,9 @@ proptest! {
                 heal(&mut sites);
             }
             let site = &mut sites[side];
-let (who, op) = operation(recipe, &posts);
+            let (who, op) = operation(recipe, &posts);
             let is_post = matches!(op, Operation::Post(_));
-let write = site.write(who, op);
+            let write = site.write(who, op);
             if matches!(site.host.write(write), WriteOutcome::Request(Ok(_))) && is_post {
                 posts.push(PostId { author: user(who), request: site.last_id() });
             }

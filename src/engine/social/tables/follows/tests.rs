@@ -139,7 +139,7 @@ proptest::proptest! {
         let mut hosts = [one, other];
         for (side, who, id, kind, detail) in steps {
             let id = format!("r{id}");
-let op = operation(kind, detail, &posts);
+            let op = operation(kind, detail, &posts);
             if hosts[side].request(who, &id, op.clone()).is_ok() && matches!(op, Operation::Post(_)) {
                 posts.push(PostId { author: user(who), request: id.parse().unwrap() });
             }

@@ -228,7 +228,7 @@ proptest! {
         }
         // Pages from an empty cursor, each from where the last one ended, make the whole.
         let mut since = VersionVector::new();
-let mut pages = Vec::new();
+        let mut pages = Vec::new();
         while since != shown {
             let page = timeline(&host.rows, &shown, limit, Some(&since), None, None);
             prop_assert!(!page.more && page.posts.len() <= limit as usize);
@@ -262,7 +262,7 @@ let mut pages = Vec::new();
     fn a_page_is_the_same_after_the_log_is_truncated(recipes in recipes(), seen in prop::array::uniform3(0..12_u64), limit in 1..9_u32) {
         let logs = logs(&recipes);
         let whole = host_with_all(&logs);
-let mut short = host_with_all(&logs);
+        let mut short = host_with_all(&logs);
         let shown = whole.store_state().vector;
         prop_assert_eq!(short.write(Write::Truncate(shown.clone())), WriteOutcome::Done);
         let since = ["a", "b", "c"].into_iter().zip(seen).map(|(host, seq)| (origin(host), Seq(seq))).collect();

@@ -174,20 +174,20 @@ mod tests {
     }
 
     proptest! {
-            #[test]
-            fn any_text_is_restored(
-                parts in vec(prop_oneof![vec(any::<u8>(), 0..50), vec(0..2_u8, 0..90), "[0-9a-w]{0,70}".prop_map(Vec::from)], 9),
-                order in prop_oneof![20 => vec(0..9_usize, 0..60), 1 => vec(0..9_usize, 4_000)],
-            ) {
-                let text = Vec::from_iter(order.iter().flat_map(|at| parts[*at].clone()));
-    let mut compressed = Vec::new();
-                compress(&text, &mut compressed);
-                assert_eq!(restored(&compressed, text.len()), Some(text));
-            }
-
-            #[test]
-            fn garbage_gives_the_stated_length_or_nothing(bytes in vec(any::<u8>(), 0..20), length in 0..200_usize) {
-                assert!(restored(&bytes, length).is_none_or(|text| text.len() == length));
-            }
+        #[test]
+        fn any_text_is_restored(
+            parts in vec(prop_oneof![vec(any::<u8>(), 0..50), vec(0..2_u8, 0..90), "[0-9a-w]{0,70}".prop_map(Vec::from)], 9),
+            order in prop_oneof![20 => vec(0..9_usize, 0..60), 1 => vec(0..9_usize, 4_000)],
+        ) {
+            let text = Vec::from_iter(order.iter().flat_map(|at| parts[*at].clone()));
+            let mut compressed = Vec::new();
+            compress(&text, &mut compressed);
+            assert_eq!(restored(&compressed, text.len()), Some(text));
         }
+
+        #[test]
+        fn garbage_gives_the_stated_length_or_nothing(bytes in vec(any::<u8>(), 0..20), length in 0..200_usize) {
+            assert!(restored(&bytes, length).is_none_or(|text| text.len() == length));
+        }
+    }
 }
