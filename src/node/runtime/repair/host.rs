@@ -193,16 +193,13 @@ impl Repair {
         let mut store_use = self.store_use.subscribe();
         loop {
             sleep_until_beat(limits::DISK_LOOK_INTERVAL).await;
-            if *store_use.borrow() != StoreUse::Damaged {
-                self.last_replica.set(None);
-                // This cannot fail, because `self` has the sender.
-                let _ = store_use.wait_for(|found| *found == StoreUse::Damaged).await;
-            }
             let folder = self.folder.clone();
             let store = Arc::clone(&store);
             let look = spawn_blocking(move || folder.finding().map(|finding| (finding, held_by(&store))));
             let Ok(Some((finding, held))) = look.await else {
                 self.last_replica.set(None);
+                // This cannot fail, because `self` has the sender.
+                let _ = store_use.wait_for(|found| *found == StoreUse::Damaged).await;
                 continue;
             };
             let condition = Condition::Readable(peer_since.map_or(Duration::ZERO, |since| since.elapsed()));
