@@ -227,7 +227,11 @@ async fn import_whole(fixture: &str) -> Cluster {
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
     let recorded = fs::read_to_string(cluster.path("export.jsonl")).unwrap();
-    assert_eq!(events(&cluster.gaggle(&["export"]).await.out), events(&recorded));
+    let recorded = events(&recorded);
+    let mut exported = events(&cluster.gaggle(&["export"]).await.out);
+    // A poll that has ended since the recording is announced at some moment after the import.
+    exported.retain(|event| recorded.contains(event) || !event.contains(r#""poll_end""#));
+    assert_eq!(exported, recorded);
     cluster
 }
 
