@@ -167,7 +167,8 @@ async fn reply_to_a_quote(here: &Single) {
         text(&note["id"])
     });
     until_shown(here, &format!("thread {note}"), "Look").await;
-    ok(here, "login flo").await;
+    let login = here.gaggle(&["login", "flo", "--password"], b"correct horse\n").await;
+    assert_eq!(login.status, Some(0), "{login:?}");
     for options in ["--visibility direct", "--visibility followers", "--json"] {
         ok(here, &format!("reply {note} Hush {options}")).await;
     }

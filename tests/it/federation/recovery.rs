@@ -215,12 +215,12 @@ fn an_account_is_hidden_while_its_server_suspends_it(peer: &Peer, ann: &App) {
 /// No `Update` has brought this suspension, so the next document cannot be older.
 fn a_post_lifts_a_suspension_that_has_ended(peer: &Peer, ann: &App) {
     peer.actor("sue", json!({"suspended": true}));
-    peer.create("sue", "spam", json!({}));
+    let to_ann = json!({"tag": [{"type": "Mention", "href": uri(ann)}]});
+    peer.create("sue", "spam", to_ann.clone());
     peer.actor("sue", json!({}));
-    let note = peer.create("sue", "back", json!({}));
+    peer.create("sue", "back", to_ann);
     let id = id_of(ann, &peer.handle("sue"));
-    let posts = list(ann, &format!("accounts/{id}/statuses"));
-    assert_eq!(json!([posts.len(), posts[0]["uri"]]), json!([1, note["id"]]));
+    assert_eq!(texts(&list(ann, &format!("accounts/{id}/statuses"))), ["back"]);
 }
 
 fn an_account_is_deleted_if_its_server_confirms_that(peer: &Peer, ann: &App) {
