@@ -287,14 +287,7 @@ async fn run(
     let others = process.host.processes.iter().map(|process| process.id).filter(|id| *id != options.id);
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
     let (applied, layers) = watch::channel(None);
-    let sync = SettingsSync {
-        place: options.place()?,
-        file: file.clone(),
-        identity,
-        store: Arc::clone(&lmdb),
-        store_use: repair.store_use.subscribe(),
-        layers,
-    };
+    let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
     start_settings(&tasks, sync, &settings, process, repair.files.clone());
     start_upkeep(&mut tasks, process, &repair, Arc::clone(&lmdb), history).map_err(start_error)?;
     joint_start::follow(&mut tasks);

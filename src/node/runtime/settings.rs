@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use super::clock::{Clock, sleep_until_beat};
 use super::place::HostPlace;
-use super::repair::host::{StoreUse, is_writer};
+use super::repair::host::is_writer;
 use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::capability;
@@ -40,7 +40,6 @@ pub(super) struct SettingsSync {
     pub(super) file: PathBuf,
     pub(super) identity: Identity,
     pub(super) store: Arc<LmdbStore>,
-    pub(super) store_use: watch::Receiver<StoreUse>,
     /// The layers that this process runs with. Only their edits are adopted, so a rejected file never spreads.
     pub(super) layers: watch::Receiver<Option<Layers>>,
 }
@@ -48,16 +47,9 @@ pub(super) struct SettingsSync {
 impl SettingsSync {
     /// Runs until it is dropped.
     pub(super) async fn run(self) {
-        let mut store_use = self.store_use.clone();
         let sync = Arc::new(self);
         loop {
             sleep_until_beat(INTERVAL).await;
-            if *store_use.borrow() != StoreUse::Writing {
-                LocalStatus::get().set_alarms("settings", Vec::new());
-                if store_use.wait_for(|found| *found == StoreUse::Writing).await.is_err() {
-                    return;
-                }
-            }
             let shared = Arc::clone(&sync);
             let Ok(round) = spawn_blocking(move || shared.round()).await else { return };
             let alarm = round.as_ref().err().map(|error| {

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::crash::{OpenedStore, restart_on_crash};
@@ -83,15 +82,6 @@ pub(in crate::runtime) fn is_writer(store: &LmdbStore) -> bool {
         && writer.is_some_and(|writer| writer.pid == std::process::id())
 }
 
-/// What a process's routine checks have last found. Its other tasks wait for this, instead of polling the store too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::runtime) enum StoreUse {
-    /// Another process writes to the store, or none does.
-    Reading,
-    Writing,
-    Damaged,
-}
-
 /// What one process needs to repair its host's store.
 #[derive(Clone)]
 pub(in crate::runtime) struct Repair {
@@ -101,7 +91,6 @@ pub(in crate::runtime) struct Repair {
     pub(in crate::runtime) files: Files,
     pub(super) program: PathBuf,
     pub(in crate::runtime) last_replica: Arc<LastReplica>,
-    pub(in crate::runtime) store_use: watch::Sender<StoreUse>,
     opened: OpenedStore,
 }
 
@@ -112,8 +101,7 @@ impl Repair {
         let opened = OpenedStore::default();
         restart_on_crash(folder.clone(), opened.clone(), program.clone())?;
         let last_replica = Arc::new(LastReplica::new(folder.clone()));
-        let store_use = watch::Sender::new(StoreUse::Reading);
-        Ok(Self { me, place: Arc::new(place), folder, files, program, last_replica, store_use, opened })
+        Ok(Self { me, place: Arc::new(place), folder, files, program, last_replica, opened })
     }
 
     /// The number of other hosts.
@@ -190,7 +178,6 @@ impl Repair {
     pub(in crate::runtime) async fn watch(self, store: Arc<LmdbStore>) {
         let mut reported = String::new();
         let mut peer_since = None::<Instant>;
-        let mut store_use = self.store_use.subscribe();
         loop {
             sleep_until_beat(limits::DISK_LOOK_INTERVAL).await;
             let folder = self.folder.clone();
@@ -198,8 +185,6 @@ impl Repair {
             let look = spawn_blocking(move || folder.finding().map(|finding| (finding, held_by(&store))));
             let Ok(Some((finding, held))) = look.await else {
                 self.last_replica.set(None);
-                // This cannot fail, because `self` has the sender.
-                let _ = store_use.wait_for(|found| *found == StoreUse::Damaged).await;
                 continue;
             };
             let condition = Condition::Readable(peer_since.map_or(Duration::ZERO, |since| since.elapsed()));

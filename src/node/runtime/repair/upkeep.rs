@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 
 use super::crash::own_command;
-use super::host::{Repair, StoreUse, held_by, is_writer};
+use super::host::{Repair, held_by, is_writer};
 use crate::runtime::clock::{Clock, sleep_until_beat};
 use crate::runtime::event;
 use crate::store::{LmdbStore, Packing, Scrub, Store};
@@ -114,16 +114,8 @@ impl Checks {
     fn check(&mut self) -> io::Result<()> {
         self.verifier.take_if(|child| !matches!(child.try_wait(), Ok(None)));
         // Known damage needs no second finding, which could be a crash. The store itself records what it finds.
-        let is_damaged = self.repair.folder.finding().is_some();
-        if is_damaged {
-            self.announce(StoreUse::Damaged);
-        }
-        let is_intact = !is_damaged && self.store.check_roots().is_ok();
-        let is_writing = is_writer(&self.store);
-        if !is_damaged {
-            self.announce(if is_writing { StoreUse::Writing } else { StoreUse::Reading });
-        }
-        if !is_writing || self.store.check().is_err() {
+        let is_intact = self.repair.folder.finding().is_none() && self.store.check_roots().is_ok();
+        if !is_writer(&self.store) || self.store.check().is_err() {
             self.scrub = None;
             self.round = 0;
             self.next_pass = 0;
@@ -166,11 +158,6 @@ impl Checks {
         }
         (self.scrub, self.round) = (Some(scrub), self.round + 1);
         Ok(())
-    }
-
-    /// Wakes the tasks that wait for a change.
-    fn announce(&self, found: StoreUse) {
-        self.repair.store_use.send_if_modified(|known| std::mem::replace(known, found) != found);
     }
 
     fn log_progress(&mut self) {
