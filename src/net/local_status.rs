@@ -119,6 +119,12 @@ impl LocalStatus {
         self.cluster().await.filter(|health| !health.is_suspect()).unwrap_or_default().steady
     }
 
+    /// Whether the store is suspect, or the node is too busy to deny it. A gateway without a node has no such store.
+    #[doc(hidden)]
+    pub async fn may_be_suspect(&self) -> bool {
+        self.node.get().is_some() && self.cluster().await.is_none_or(|health| health.is_suspect())
+    }
+
     /// See [`ClusterHealth::is_confirmed`].
     #[doc(hidden)]
     pub async fn is_store_confirmed(&self) -> bool {
@@ -168,5 +174,22 @@ impl Parts {
     /// When the report changes by itself, unless the gateway confirms its state before.
     pub fn expiry(&self) -> Option<Instant> {
         self.gateway.as_ref().map(|(at, _)| *at + GATEWAY_SILENCE)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_store_may_be_suspect_unless_its_node_denies_that_in_time() {
+        let status = LocalStatus::default();
+        assert!(!status.may_be_suspect().await);
+
+        let (_parts, mut queries) = status.attach();
+        let respond = async { queries.recv().await.unwrap().send(ClusterHealth::default()).unwrap() };
+        assert!(!tokio::join!(status.may_be_suspect(), respond).0);
+        // The node receives this query too, but never responds.
+        assert!(status.may_be_suspect().await);
     }
 }

@@ -182,7 +182,7 @@ impl Site {
     /// [`Self::not_found`] for a document that another server has requested. After a 404 it may drop its copy and its
     /// follows, so a suspect store responds with 503.
     pub(super) async fn no_document(&self) -> ApiError {
-        match LocalStatus::get().cluster().await.is_some_and(|health| health.is_suspect()) {
+        match LocalStatus::get().may_be_suspect().await {
             true => unavailable("This site may lack some of its data. Try again later"),
             false => self.not_found().await,
         }
