@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use gaggle_base::id::RequestId;
+use gaggle_client::ClientEndpoint;
 use tokio::task::JoinSet;
 
 use gaggle_testkit::processes::load::{check_hosts, post};
-use gaggle_testkit::processes::{Cluster, HOSTS, History, Ups, User, Watcher};
+use gaggle_testkit::processes::{Cluster, HOSTS, History, PATIENCE, Ups, User, Watcher};
 
 /// The `(follower, followed)` pairs: a mutual pair, a ring of three, and a clique of five.
 fn friendships() -> Vec<(usize, usize)> {
@@ -72,8 +73,8 @@ async fn two_hundred_users_chat_at_once() {
     const POSTS: usize = 5;
     let cluster = Cluster::start(Ups::One).await;
     let mut logins = JoinSet::new();
-    // All handshakes at once can take longer than the default on a busy machine.
-    let options = cluster.options().timeout(gaggle_testkit::processes::PATIENCE);
+    // A shared endpoint queues the handshakes. Without that, they compete for a busy machine's CPU until all time out.
+    let options = cluster.options().endpoint(ClientEndpoint::bind().unwrap()).timeout(PATIENCE);
     for number in 0..USERS {
         let options = options.clone();
         logins.spawn(async move { (number, User::login_with(options, &format!("person-{number}")).await) });
@@ -110,11 +111,13 @@ async fn two_hundred_users_chat_at_once() {
     chatted.sort_by_key(|(index, ..)| *index);
     let said: Vec<History> = chatted.iter().map(|(_, _, history)| history.clone()).collect();
     said.iter().for_each(History::assert_no_errors);
+    let mut reading = JoinSet::new();
     for (index, mut watcher, own) in chatted {
         let both = History([own.0, said[(index + 1) % USERS].0.clone()].concat());
         let awaited: BTreeSet<RequestId> = both.acknowledged();
-        both.check(&watcher.take(&awaited).await).unwrap();
+        reading.spawn(async move { both.check(&watcher.take(&awaited).await).unwrap() });
     }
+    reading.join_all().await;
     let all = History(said.into_iter().flat_map(|history| history.0).collect());
     cluster.wait_converged(&all.vector()).await;
 }
