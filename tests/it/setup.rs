@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::{Ended, binary, run};
-use gaggle_testkit::processes::keeper::Up;
+use gaggle_testkit::processes::keeper::{Up, log_tail};
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::{App, LOOK, PATIENCE, skip};
 
@@ -99,6 +99,14 @@ impl Machine {
         names.retain(|name| name.ends_with(ending));
         names.sort();
         names
+    }
+}
+
+impl Drop for Machine {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("--- the last lines of {}\n{}", self.address, log_tail(&self.home.path().join("up.log")));
+        }
     }
 }
 

@@ -142,10 +142,15 @@ impl Up {
 
     /// The last lines that it and its processes logged.
     pub fn log_tail(&self) -> String {
-        let log = std::fs::read_to_string(&self.log).unwrap_or_default();
-        let lines: Vec<&str> = log.lines().collect();
-        lines[lines.len().saturating_sub(100)..].join("\n")
+        log_tail(&self.log)
     }
+}
+
+/// The last lines of a log.
+pub fn log_tail(log: &Path) -> String {
+    let log = std::fs::read_to_string(log).unwrap_or_default();
+    let lines: Vec<&str> = log.lines().collect();
+    lines[lines.len().saturating_sub(100)..].join("\n")
 }
 
 impl Drop for Up {
