@@ -31,9 +31,8 @@ impl Node {
         if health.is_suspect() {
             // A host without a source is not catching up, and the operator must not wait for that.
             let is_waiting = |host| {
-                health.gateways.iter().any(|one| {
-                    Some(one.host) == host && one.problem.as_ref().is_some_and(|problem| problem.code == UNFILLED)
-                })
+                let reports = health.processes.iter().filter(|report| self.host_of(report.process) == host);
+                reports.flat_map(|report| &report.gauges).any(|gauge| gauge.name == UNFILLED)
             };
             of_hosts.retain(|alarm| !alarm.key.starts_with("lag ") || !is_waiting(alarm.host));
             status.alarms = of_hosts.iter().map(|alarm| alarm.text.clone()).collect();

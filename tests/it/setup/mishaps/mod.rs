@@ -125,7 +125,7 @@ impl Life {
         }
         if outcome == Closed {
             assert_fails(&site.first().gaggle("backup now").await, 1, "found no data");
-            until(503, || Browser::at(&site.gateway()).get("/readyz").status);
+            until(503, || site.readiness());
         } else {
             site.ups.iter().for_each(|up| up.wait_ready(PATIENCE));
         }
@@ -144,7 +144,8 @@ impl Life {
         sleep(TWO_PASSES).await;
         assert_eq!(site.suspicions().await.len(), usize::from(outcome != Serves));
         if outcome == Closed && site.machines.len() == 1 {
-            assert!(!site.first().gaggle("status").await.out.contains("is catching up"));
+            let status = site.first().gaggle("status").await.out;
+            assert!(!status.contains("is catching up"), "{status}");
         } else if outcome == Suspect {
             ann.get(&path(&self.pinned, ""));
         }

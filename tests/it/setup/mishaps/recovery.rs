@@ -9,8 +9,8 @@ use super::site::{ACCEPT, Site, TWO_PASSES, copy};
 use crate::federation::{until, user_at};
 use crate::setup::backups::{files, picture, post_picture};
 use crate::setup::{Machine, assert_fails};
-use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::App;
+use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::site::eventually;
@@ -62,7 +62,7 @@ async fn an_empty_host_serves_nobody_until_a_peer_has_filled_it_or_it_is_accepte
     fs::remove_dir_all(site.first().path("data")).unwrap();
     site.ups.push(site.first().launch(&[]));
     site.first().wait_for("status", "a found no data").await;
-    assert_eq!(Browser::at(&site.gateway()).get("/readyz").status, 503);
+    assert_eq!(site.readiness(), 503);
     assert_ne!(site.first().gaggle("login ann --timeout 2").await.status, Some(0));
     site.ups.push(site.machines[1].up());
     site.wait_healthy().await;
@@ -78,6 +78,21 @@ async fn an_empty_host_serves_nobody_until_a_peer_has_filled_it_or_it_is_accepte
     site.first().gaggle("store accept --yes").await.json();
     site.wait_healthy().await;
     App::register(vec![site.gateway()], "ann");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: waits for timers"]
+async fn an_empty_host_without_a_source_is_not_said_to_catch_up_while_its_gateway_is_down() {
+    let mut site = Site::found(1).await;
+    site.stop();
+    let machine = site.first();
+    fs::remove_dir_all(machine.path("data")).unwrap();
+    let log = machine.home.path().join("up.log");
+    let _worker = Up::node(&[binary().to_owned()], &machine.path("topology.toml"), "a-worker1", log);
+    machine.wait_for("status", ACCEPT).await;
+    machine.wait_for("status", r#""serving":"a-worker1""#).await;
+    let status = machine.gaggle("status").await.out;
+    assert!(status.contains(ACCEPT) && !status.contains("is catching up"), "{status}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

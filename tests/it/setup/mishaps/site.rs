@@ -1,6 +1,7 @@
 //! A site with a media bucket and automatic backups, whose machines can be copied while they are stopped.
 
 use std::fs::{self, File};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
@@ -9,9 +10,10 @@ use std::time::{Duration, SystemTime};
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use crate::federation::FEDERATING;
+use crate::federation::{FEDERATING, until};
 use crate::setup::Machine;
 use crate::setup::backups::files;
+use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::http::s3::{self, Bucket};
 use gaggle_testkit::processes::PATIENCE;
 use gaggle_testkit::processes::keeper::Up;
@@ -137,6 +139,12 @@ impl Site {
             if status.status == Some(0) && !status.out.contains("_unchecked") { Ok(()) } else { Err(status) }
         })
         .await;
+    }
+
+    /// The status of the gateway's readiness check. Other processes may have raised an alarm before it listens.
+    pub(super) fn readiness(&self) -> u16 {
+        until(true, || TcpStream::connect(self.gateway()).is_ok());
+        Browser::at(&self.gateway()).get("/readyz").status
     }
 
     /// The alarms about a suspect store.
