@@ -18,6 +18,7 @@ use gaggle_testkit::http::archives::import;
 use gaggle_testkit::http::browser::{Browser, PASSWORD};
 use gaggle_testkit::http::uploads::{download, upload};
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::site::eventually;
 use gaggle_testkit::processes::{App, PATIENCE, clock, skip};
 use gaggle_testkit::samples::{archives, media};
 use site::{ACCEPT, Site, TWO_PASSES, copy};
@@ -142,7 +143,13 @@ impl Life {
             assert_eq!(fetch_status(ann, &self.newest["uri"]), 503);
         }
         sleep(TWO_PASSES).await;
-        assert_eq!(site.suspicions().await.len(), usize::from(outcome != Serves));
+        let expected = usize::from(outcome != Serves);
+        // The process that responds may lack the others' reports for a moment.
+        let alarms = eventually("the alarm", async || {
+            let alarms = site.suspicions().await;
+            if alarms.len() >= expected { Ok(alarms) } else { Err(alarms) }
+        });
+        assert_eq!(alarms.await.len(), expected);
         if outcome == Closed && site.machines.len() == 1 {
             let status = site.first().gaggle("status").await.out;
             assert!(!status.contains("is catching up"), "{status}");
