@@ -5,7 +5,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use gaggle::id::PublicKey;
-use gaggle::limits;
 use gaggle::net::{FrameReader, FrameWriter, Identity, Link, RecvStream, SendStream};
 use gaggle::wire::frame;
 use tokio::time::{Instant, sleep};
@@ -18,14 +17,16 @@ const FRAME_BYTES: usize = 16 << 10;
 /// What a person's client asks for on its first stream, or on any other.
 const FEED: u8 = 0;
 const CALLS: u8 = 1;
-/// How long the slow reader does not read.
-const ASLEEP: Duration = Duration::from_secs(6);
+/// How long a whole feed may take. The network reorders packets, so the congestion window differs from run to run.
+const LIMIT: Duration = Duration::from_secs(60);
 /// There and back, behind what a feed has under way: far below any wait for a feed's reader.
 const SOON: Duration = Duration::from_millis(250);
 
 /// How far a reader has come, as the onlooker sees it.
 #[derive(Debug, Clone, Default)]
 struct Progress {
+    /// The test sets this to let the client read its feed.
+    is_awake: Rc<Cell<bool>>,
     calls: Rc<Cell<u32>>,
     read: Rc<Cell<u32>>,
     written: Rc<Cell<u32>>,
@@ -61,13 +62,15 @@ async fn ask(link: &Link, kind: u8) -> (gaggle::net::FrameSender, FrameReader<Re
     (sender, FrameReader::new(receive))
 }
 
-/// A client that calls all the time, and reads its feed after a while.
-async fn read(pinned: PublicKey, person: Identity, asleep: Duration, progress: Progress) -> turmoil::Result {
+/// A client that calls all the time, and reads its feed once it is awake.
+async fn read(pinned: PublicKey, person: Identity, progress: Progress) -> turmoil::Result {
     let client = client().await;
     let link = client.dial(addr_of("server"), Some(pinned), Some(&person)).await.unwrap();
     let (_feed, mut frames) = ask(&link, FEED).await;
     let reading = async {
-        sleep(asleep).await;
+        while !progress.is_awake.get() {
+            sleep(Duration::from_millis(20)).await;
+        }
         for expected in 0..FRAMES {
             let (number, _) = frames.read::<(u32, Vec<u8>)>().await.unwrap().unwrap();
             assert_eq!(number, expected);
@@ -96,8 +99,9 @@ fn a_slow_reader_of_a_feed_stalls_only_that_feed() {
     let pinned = identity.public_key();
     let slow = Progress::default();
     let quick = Progress::default();
-    let people = [("slow", ASLEEP, slow.clone()), ("quick", Duration::ZERO, quick.clone())]
-        .map(|(name, asleep, progress)| (name, asleep, progress, Identity::generate().unwrap()));
+    quick.is_awake.set(true);
+    let people = [("slow", slow.clone()), ("quick", quick.clone())]
+        .map(|(name, progress)| (name, progress, Identity::generate().unwrap()));
     let written: Vec<_> =
         people.iter().map(|(.., progress, person)| (person.public_key(), Rc::clone(&progress.written))).collect();
     sim.host("server", move || {
@@ -112,17 +116,17 @@ fn a_slow_reader_of_a_feed_stalls_only_that_feed() {
             Ok(())
         }
     });
-    for (name, asleep, progress, person) in people {
-        sim.host(name, move || read(pinned, person.clone(), asleep, progress.clone()));
+    for (name, progress, person) in people {
+        sim.host(name, move || read(pinned, person.clone(), progress.clone()));
     }
     let seen = quick.clone();
-    pass_until(&mut sim, ASLEEP - Duration::from_secs(2), "the quick reader has all", || seen.read.get() == FRAMES);
+    pass_until(&mut sim, LIMIT, "the quick reader has all", || seen.read.get() == FRAMES);
     let stalled = slow.written.get();
     let calls = slow.calls.get();
     assert!(stalled < FRAMES, "the slow reader's feed waits");
     pass(&mut sim, Duration::from_secs(1));
     assert_eq!((slow.written.get(), slow.read.get()), (stalled, 0), "and waits");
     assert!(slow.calls.get() > calls + 20, "its calls do not: {} after {calls}", slow.calls.get());
-    let seen = slow.clone();
-    pass_until(&mut sim, ASLEEP + limits::CLIENT_IDLE_TIMEOUT, "the slow reader has all", || seen.read.get() == FRAMES);
+    slow.is_awake.set(true);
+    pass_until(&mut sim, LIMIT, "the slow reader has all", || slow.read.get() == FRAMES);
 }

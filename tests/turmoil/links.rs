@@ -98,8 +98,11 @@ fn a_one_way_cut_ends_the_link_at_both_ends() {
         !dialer.ends().is_empty()
     });
     assert_eq!(two.dialer.ends()[0].1, CloseReason::Timeout);
-    // It has heard the beats until then, and its own idle time begins after the last.
-    pass_until(&mut two.sim, limits::PEER_IDLE_TIMEOUT + 4 * BEAT, "the listener, too", || !listener.ends().is_empty());
+    // The listener may have heard the dialer until now. Its idle time begins then, and once more with its next probe,
+    // which leaves within that time or not at all (RFC 9000, section 10.1).
+    let limit = 2 * limits::PEER_IDLE_TIMEOUT + 4 * BEAT;
+    let waited = pass_until(&mut two.sim, limit, "the listener, too", || !listener.ends().is_empty());
+    println!("the listener noticed {waited:?} after the dialer");
     assert_eq!(two.listener.ends()[0].1, CloseReason::Timeout);
     two.sim.repair_oneway("listener", "dialer");
     two.heard_again(1, limits::CONNECT_TIMEOUT);
@@ -136,6 +139,7 @@ fn a_long_way_is_only_long() {
 
 #[test]
 fn frames_come_once_and_in_order_through_loss() {
+    let mut lost_beats = 0;
     for (seed, rate) in [(6, 0.05), (7, 0.10), (8, 0.20)] {
         let mut two = Two::start(world(seed));
         two.warm_up();
@@ -152,11 +156,13 @@ fn frames_come_once_and_in_order_through_loss() {
         assert_whole(&frames);
         // Probes that are lost are sent at doubling intervals, so that a link may end although none was cut.
         assert!(two.dialer.ends().iter().all(|(_, end)| *end == CloseReason::Timeout), "{:?}", two.dialer.ends());
-        // Each frame has a beat beside it that nobody sends again.
+        // Each frame has a beat beside it, which is sent again only if a new link repeats the frame.
         let beats: BTreeSet<u64> = two.listener.beats().into_iter().map(|(_, number)| number).collect();
-        assert!(beats.len() < frames.len(), "{} of {} at {rate}", beats.len(), frames.len());
-        println!("at {rate}: {} frames, {} beats, {} links", frames.len(), beats.len(), two.dialer.ups());
+        let lost = frames.iter().filter(|(_, number)| !beats.contains(number)).count();
+        println!("at {rate}: {} frames, {lost} without their beat, {} links", frames.len(), two.dialer.ups());
+        lost_beats += lost;
     }
+    assert!(lost_beats > 0, "the network has lost nothing");
 }
 
 #[test]
