@@ -21,6 +21,8 @@ use gaggle_protocol::wire::health::{Alarm, ClusterHealth, GatewayReport, Gauge, 
 const GATEWAY_SILENCE: Duration = Duration::from_secs(5);
 /// How long the node may take to respond.
 const NODE_WAIT: Duration = Duration::from_secs(1);
+/// How long after a start a store may be suspect because its bucket or its backups have not been checked.
+const CHECK_WAIT: Duration = Duration::from_secs(600);
 /// The queries that may wait for the node.
 const QUERIES_MAX: usize = 16;
 /// The events that may wait to be stored. More are only logged.
@@ -119,10 +121,12 @@ impl LocalStatus {
         self.cluster().await.filter(|health| !health.is_suspect()).unwrap_or_default().steady
     }
 
-    /// Whether the store is suspect, or the node is too busy to deny it. A gateway without a node has no such store.
+    /// Whether the store is suspect, or its node cannot deny that because it is too busy or has just started. A gateway
+    /// without a node has no such store.
     #[doc(hidden)]
     pub async fn may_be_suspect(&self) -> bool {
-        self.node.get().is_some() && self.cluster().await.is_none_or(|health| health.is_suspect())
+        self.node.get().is_some()
+            && self.cluster().await.is_none_or(|health| !health.is_confirmed_or_waited(CHECK_WAIT))
     }
 
     /// See [`ClusterHealth::is_confirmed`].
@@ -180,6 +184,7 @@ impl Parts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use gaggle_protocol::wire::health::BACKUPS_UNCHECKED;
 
     #[tokio::test]
     async fn a_store_may_be_suspect_unless_its_node_denies_that_in_time() {
@@ -191,5 +196,19 @@ mod tests {
         assert!(!tokio::join!(status.may_be_suspect(), respond).0);
         // The node receives this query too, but never responds.
         assert!(status.may_be_suspect().await);
+    }
+
+    #[tokio::test]
+    async fn an_unchecked_store_may_be_suspect_for_a_while_after_its_start() {
+        let status = LocalStatus::default();
+        let (parts, mut queries) = status.attach();
+        status.set_gauge(BACKUPS_UNCHECKED, 1);
+        for (uptime, expected) in [(599, true), (600, false)] {
+            let mut health = ClusterHealth::default();
+            health.processes.push(parts.borrow().report("W1".parse().unwrap()));
+            health.steady.steady_for = Duration::from_secs(uptime);
+            let respond = async { queries.recv().await.unwrap().send(health).unwrap() };
+            assert_eq!(tokio::join!(status.may_be_suspect(), respond).0, expected, "after {uptime} s");
+        }
     }
 }

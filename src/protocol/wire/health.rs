@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::net::{Ipv6Addr, SocketAddr};
+use std::time::Duration;
 
 use minicbor::{Decode, Encode};
 
@@ -213,9 +214,15 @@ impl ClusterHealth {
     /// pin or a follow mean anything. A destination that stays unreachable has its own alarm, and delays this by a day.
     #[doc(hidden)]
     pub fn is_confirmed(&self) -> bool {
+        self.is_confirmed_or_waited(limits::DAY)
+    }
+
+    /// [`Self::is_confirmed`] with another limit on the delay.
+    #[doc(hidden)]
+    pub fn is_confirmed_or_waited(&self, delay: Duration) -> bool {
         let mut gauges = self.processes.iter().flat_map(|report| &report.gauges);
         let is_checking = |gauge: &Gauge| [BUCKET_UNCHECKED, BACKUPS_UNCHECKED].contains(&gauge.name.as_str());
-        !self.is_suspect() && (self.steady.steady_for >= limits::DAY || !gauges.any(is_checking))
+        !self.is_suspect() && (self.steady.steady_for >= delay || !gauges.any(is_checking))
     }
 
     /// The values of a gauge, from the processes that have it.
