@@ -48,7 +48,7 @@ impl Remote {
     }
 
     /// Whether a fetch may return a [cached](fetch_may_predate) document that is older than the stored one.
-    pub(super) fn is_newer_than_caches(&self, now: Wall) -> bool {
+    fn is_newer_than_caches(&self, now: Wall) -> bool {
         let delivered = self.state.profile.remote.as_ref().and_then(|profile| profile.delivered);
         !self.state.is_deleted && delivered.is_some_and(|at| fetch_may_predate(at, now))
     }
@@ -142,13 +142,21 @@ pub(super) async fn store_with(
     let known = before.as_ref().map(Remote::profile).unwrap_or_default();
     let reread = async || stored(site, uri).await?.ok_or_else(|| unavailable("The account is not stored yet"));
     if let Some(before) = &before
-        && source == Source::Fetch
         && before.is_newer_than_caches(site.now())
     {
-        if details.is_some() {
-            before.amend(|profile| profile.details = details).await?;
+        match source {
+            Source::Fetch => {
+                if details.is_some() {
+                    before.amend(|profile| profile.details = details).await?;
+                }
+                return reread().await;
+            }
+            // The document may be as old as the activity. A retry will find either the suspension or its end.
+            Source::Confirmation if is_suspended_at_origin(&before.state) && !actor.suspended => {
+                return Err(unavailable("Your server has just suspended this account. Try again later"));
+            }
+            Source::Confirmation | Source::Update => {}
         }
-        return reread().await;
     }
     let mut profile = RemoteProfile { delivered: known.delivered, ..profile(actor, details.or(known.details)) };
     if source == Source::Update {

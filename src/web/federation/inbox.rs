@@ -69,10 +69,6 @@ async fn accept(site: &Site, parts: &Parts, body: Bytes) -> ApiResult<()> {
         let limited = site.federation.take(Work::KeyFetch, &sender.actor.uri);
         limited.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))?;
         if let Some(actor) = unless_permanent(accounts::fetch(fetcher, &activity.actor).await)? {
-            // The document may be as old as the activity. A retry will find either the suspension or its end.
-            if !actor.suspended && sender.is_newer_than_caches(site.now()) {
-                return Err(unavailable("Your server has just suspended this account. Try again later"));
-            }
             sender = unless_permanent(accounts::store(fetcher, &actor, Source::Confirmation).await)?.unwrap_or(sender);
         }
     }

@@ -212,6 +212,18 @@ fn an_account_is_hidden_while_its_server_suspends_it(peer: &Peer, ann: &App) {
     assert!(!is_shown(ann, &status), "his server cannot lift a moderator's suspension");
 }
 
+/// The post was queued, and signed with the key that Kim had before. His server's cache still has that key.
+fn a_fetch_of_a_key_lifts_no_suspension(peer: &Peer, ann: &App) {
+    let before = peer.actor("kim", json!({}));
+    let status = copy(ann, &peer.create("kim", "spam", json!({})));
+    let key = with(before["publicKey"].clone(), json!({"id": peer.url("kim#new")}));
+    peer.act("kim", "Update", &peer.actor("kim", json!({"suspended": true, "publicKey": key})));
+    peer.put(before);
+    let create = json!({"type": "Create", "object": peer.note("kim", "more spam", json!({}))});
+    peer.deliver_expecting(503, "kim", create, None);
+    assert!(!is_shown(ann, &status));
+}
+
 /// No `Update` has brought this suspension, so the next document cannot be older.
 fn a_post_lifts_a_suspension_that_has_ended(peer: &Peer, ann: &App) {
     peer.actor("sue", json!({"suspended": true}));
@@ -246,6 +258,7 @@ fn an_account_is_deleted_if_its_server_confirms_that(peer: &Peer, ann: &App) {
 async fn an_account_is_as_its_server_says() {
     run(&[
         an_account_is_hidden_while_its_server_suspends_it,
+        a_fetch_of_a_key_lifts_no_suspension,
         a_post_lifts_a_suspension_that_has_ended,
         an_account_is_deleted_if_its_server_confirms_that,
     ])
