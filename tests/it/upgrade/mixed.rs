@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use super::{PROCESSES, check_restricted_posts_are_rejected};
 use crate::cloning;
 use crate::released::{self, columns, once_upgraded, read};
+use gaggle_base::capability;
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::{Cluster, HOSTS, PATIENCE, Status, Ups};
@@ -125,13 +126,15 @@ async fn the_release_works_as_one_host() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs the program of the release: run tests/release/mixed"]
 async fn an_empty_host_is_filled_by_the_release() {
+    // Earlier releases can only send a snapshot.
+    let can_clone = std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| release == "83fa67d8");
+    // At a lower version, the attempts to clone would race with the cluster, which raises its version at the start.
+    let version = if can_clone { capability::CLONING } else { 2 };
     let cluster = Cluster::prepare(Ups::One);
-    cloning::fill_donor(&cluster, "lenss3", 2_000, 2);
+    cloning::fill_donor(&cluster, "lenss3", 2_000, version);
     let nodes = start_nodes(&cluster, &PROCESSES);
     cloning::wait_until_filled(&cluster, &[]).await;
     let events = cluster.gaggle(&["events"]).await.out;
-    // Earlier releases can only send a snapshot.
-    let can_clone = std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| release == "83fa67d8");
     assert_eq!(events.contains(": cloned"), can_clone, "{events}");
     stop_nodes(nodes);
 }
