@@ -3,6 +3,9 @@
 //! Each server has a queue in the order of the outbox, and gets one activity at a time. So a slow or dead server delays
 //! only itself. If it rejects an activity, only those of the same sender wait.
 //!
+//! Forwarded activities have a second queue at each server, because strangers decide how many there are. They wait for the
+//! site's own activities, but never the other way round, and their errors do not count against the server.
+//!
 //! An activity leaves the store only after every server has taken it or it is given up. A gateway that takes
 //! over therefore repeats some activities, and misses none.
 //!
@@ -22,6 +25,7 @@
 //! The gateway keeps a million queue entries in memory, and each server's first 100 beyond that. The rest waits in the
 //! store.
 
+mod queue;
 #[cfg(test)]
 mod simulation;
 #[cfg(test)]
@@ -30,22 +34,21 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use self::queue::Queue;
 use super::turns::Backoff;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{Outgoing, ServerId, ServerStatus};
+use gaggle_protocol::model::federation::{Activity, Outgoing, ServerId, ServerStatus};
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::tagged;
 
-/// Requests at a time to servers whose last attempt succeeded, and to the others.
-const SENDING_MAX: [usize; 2] = [512, 128];
+/// Requests at a time: to servers whose last attempt succeeded, to the others, and with forwarded activities.
+const SENDING_MAX: [usize; 3] = [512, 128, 128];
 /// The pause after a failure. It is about as long as the outage so far.
 const BACKOFF: Backoff = Backoff { first: 2, max: 3_600 };
-/// After so many errors in a row from a server that responds, an activity lets the later ones pass.
-const REJECTIONS_MAX: u32 = 8;
 /// An activity that some server still lacks after this time moves out of the outbox, which is read several times a second.
 const DELAY_AFTER: Duration = Duration::from_secs(5);
 /// The shortest time between two writes of a delayed activity's servers.
@@ -124,94 +127,87 @@ struct Item {
     write_at: Option<Wall>,
 }
 
-/// A place in a queue: how often the activity has let the others pass, and its key.
-type Place = (u32, UserId);
+impl Item {
+    fn is_forwarded(&self) -> bool {
+        matches!(self.outgoing.activity, Activity::Forward(..))
+    }
 
-/// A sender whose last activity a server has rejected.
-#[derive(Debug)]
-struct Rejected {
-    since: Wall,
-    rejections: u32,
-    not_before: Wall,
-    /// Whether the pause is due to an activity that lets the sender's others pass, and so does not apply to them.
-    may_be_passed: bool,
+    fn lane(&self) -> Lane {
+        if self.is_forwarded() { Lane::Forwarded } else { Lane::Own }
+    }
 }
+
+/// Which of a server's two queues is meant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Lane {
+    Own,
+    Forwarded,
+}
+
+const LANES: [Lane; 2] = [Lane::Own, Lane::Forwarded];
+/// The lane of each class in [`SENDING_MAX`].
+const CLASS_LANES: [Lane; 3] = [Lane::Own, Lane::Own, Lane::Forwarded];
 
 #[derive(Debug, Default)]
 struct Server {
-    /// Each activity with its sender.
-    queue: BTreeMap<Place, UserId>,
-    sending: Option<Place>,
-    failures: u32,
-    rejected: BTreeMap<UserId, Rejected>,
-    not_before: Wall,
-
-    /// Its time in [`Deliveries::ready`].
-    ready_at: Option<Wall>,
+    own: Queue,
+    forwarded: Queue,
+    /// Its origin and its last results. [`Self::current_status`] adds the rest.
     status: ServerStatus,
     /// What the store has, and since when.
     stored: Option<(Wall, ServerStatus)>,
 }
 
 impl Server {
-    /// Its index in [`SENDING_MAX`].
-    fn class(&self) -> usize {
-        usize::from(self.failures > 0)
-    }
-
-    /// When an activity of a sender may be sent, if it has let the others pass so often.
-    fn due(&self, passes: u32, sender: UserId) -> Wall {
-        let pause = self.rejected.get(&sender).filter(|rejected| !rejected.may_be_passed || passes > 0);
-        pause.map_or(self.not_before, |pause| pause.not_before.max(self.not_before))
-    }
-
-    /// The first activity that is due by a time, or else the one that is due next, with its time.
-    fn next(&self, by: Wall) -> Option<(Wall, Place)> {
-        let all = || self.queue.iter().map(|(place, sender)| (self.due(place.0, *sender), *place));
-        all().find(|(at, _)| *at <= by.max(self.not_before)).or_else(|| all().min())
-    }
-
-    /// Pauses a sender whose activity was rejected. Returns since when all its activities have been.
-    fn reject(&mut self, now: Wall, sent: Place, sender: UserId, attempt: &Attempt) -> Wall {
-        let new = || Rejected { since: now, rejections: 0, not_before: now, may_be_passed: false };
-        let rejected = self.rejected.entry(sender).or_insert_with(new);
-        if now > after(rejected.not_before, PAUSE_LIMIT) {
-            *rejected = new();
+    fn queue(&self, lane: Lane) -> &Queue {
+        match lane {
+            Lane::Own => &self.own,
+            Lane::Forwarded => &self.forwarded,
         }
-        rejected.not_before = after(now, Duration::from_secs(BACKOFF.pause(rejected.rejections)));
-        rejected.rejections = rejected.rejections.saturating_add(1);
-        let gives_way = rejected.rejections.is_multiple_of(REJECTIONS_MAX)
-            || (sent.0 == 0 && matches!(attempt, Attempt::Declined(_)));
-        rejected.may_be_passed = gives_way || sent.0 > 0;
-        if gives_way {
-            self.queue.remove(&sent);
-            self.queue.insert((sent.0 + 1, sent.1), sender);
+    }
+
+    fn queue_mut(&mut self, lane: Lane) -> &mut Queue {
+        match lane {
+            Lane::Own => &mut self.own,
+            Lane::Forwarded => &mut self.forwarded,
         }
-        rejected.since
     }
 
-    /// The activities that are queued again later, such as all but the last edit of a post.
-    fn repeats(&self, items: &BTreeMap<UserId, Item>) -> Vec<Place> {
-        let mut seen = BTreeSet::new();
-        let mut is_repeat = |Item { outgoing, .. }: &Item| {
-            !seen.insert((
-                outgoing.actor,
-                tagged::encode(&outgoing.activity),
-                outgoing.to.clone(),
-                outgoing.to_followers,
-            ))
-        };
-        self.queue.keys().rev().filter(|(_, key)| items.get(key).is_some_and(&mut is_repeat)).copied().collect()
+    /// The index of a lane in [`SENDING_MAX`].
+    fn class(&self, lane: Lane) -> usize {
+        match lane {
+            Lane::Own => usize::from(self.own.has_failed()),
+            Lane::Forwarded => 2,
+        }
     }
 
-    /// Whether an activity is among the first of its queue.
-    fn needs_soon(&self, key: UserId) -> bool {
-        self.sending.iter().chain(self.queue.keys().take(QUEUE_KEPT)).any(|(_, queued)| *queued == key)
+    /// Notes the result of an attempt for the admins, and for the other lane.
+    fn note(&mut self, now: Wall, lane: Lane, attempt: &Attempt) {
+        match attempt {
+            Attempt::Delivered => {
+                self.status.last_success = self.status.last_success.max(Some(now));
+                self.own.failing_since = None;
+            }
+            Attempt::Refused(error)
+            | Attempt::Rejected(error)
+            | Attempt::Declined(error)
+            | Attempt::Failed(error, _)
+                if lane == Lane::Own =>
+            {
+                self.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
+            }
+            Attempt::Refused(_) | Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {}
+            Attempt::Skipped | Attempt::Postponed | Attempt::Withheld => {}
+        }
+        if lane == Lane::Own {
+            self.forwarded.not_before = self.forwarded.not_before.max(self.own.not_before);
+        }
     }
 
     fn current_status(&self) -> ServerStatus {
-        let queued = if self.failures > 0 || !self.rejected.is_empty() { self.queue.len() } else { 0 };
-        ServerStatus { queued: u32::try_from(queued).unwrap_or(u32::MAX), ..self.status.clone() }
+        let queued = if self.own.is_held_up() { self.own.places.len() + self.forwarded.places.len() } else { 0 };
+        let queued = u32::try_from(queued).unwrap_or(u32::MAX);
+        ServerStatus { queued, failing_since: self.own.failing_since, ..self.status.clone() }
     }
 
     fn is_status_due(&self, now: Wall) -> bool {
@@ -234,8 +230,8 @@ pub struct Deliveries {
     items: BTreeMap<UserId, Item>,
     servers: BTreeMap<ServerId, Server>,
     /// For each class, the servers that have work and no request under way, by the time of their next attempt.
-    ready: [BTreeSet<(Wall, ServerId)>; 2],
-    sending: [usize; 2],
+    ready: [BTreeSet<(Wall, ServerId)>; 3],
+    sending: [usize; 3],
     /// The activities with a `write_at`.
     unstored: BTreeSet<(Wall, UserId)>,
     /// The entries of all queues.
@@ -250,27 +246,43 @@ impl Deliveries {
     pub fn new(now: Wall, statuses: impl IntoIterator<Item = ServerStatus>) -> Self {
         let server = |status: ServerStatus| {
             let id = ServerId::of(&status.origin);
-            let failures = u32::from(status.failing_since.is_some());
-            (id, Server { failures, stored: Some((now, status.clone())), status, ..Server::default() })
+            let own = Queue::resume(status.failing_since, status.last_error.as_ref().map(|(at, _)| *at));
+            (id, Server { own, forwarded: Queue::default(), stored: Some((now, status.clone())), status })
         };
-        let (items, ready, sending, unstored) = Default::default();
-        let servers = statuses.into_iter().map(server).collect();
-        Self { items, servers, ready, sending, unstored, queued: 0, load_max: LOAD_MAX, measured: Wall(u64::MAX) }
+        Self {
+            items: BTreeMap::new(),
+            servers: statuses.into_iter().map(server).collect(),
+            ready: Default::default(),
+            sending: [0; 3],
+            unstored: BTreeSet::new(),
+            queued: 0,
+            load_max: LOAD_MAX,
+            measured: Wall(u64::MAX),
+        }
     }
 
     fn is_full(&self) -> bool {
         self.queued + ITEM_LOAD * self.items.len() >= self.load_max
     }
 
-    /// Updates a server's place in `ready`.
-    fn schedule(&mut self, id: ServerId, next: Option<Wall>) {
+    /// Updates a queue's place in `ready`.
+    fn schedule(&mut self, id: ServerId, lane: Lane, next: Option<Wall>) {
         let Some(server) = self.servers.get_mut(&id) else { return };
-        let ready = &mut self.ready[server.class()];
-        let next = next.filter(|_| server.sending.is_none());
-        if let Some(at) = std::mem::replace(&mut server.ready_at, next) {
+        let ready = &mut self.ready[server.class(lane)];
+        let queue = server.queue_mut(lane);
+        if let Some(at) = queue.ready_at.take() {
             ready.remove(&(at, id));
         }
-        ready.extend(next.map(|at| (at, id)));
+        if queue.sending.is_none() {
+            queue.ready_at = next;
+            ready.extend(next.map(|at| (at, id)));
+        }
+    }
+
+    /// Finds out when a queue has its next attempt.
+    fn reschedule(&mut self, now: Wall, id: ServerId, lane: Lane) {
+        let next = self.servers.get(&id).and_then(|server| server.queue(lane).next(now));
+        self.schedule(id, lane, next.map(|(at, _)| at));
     }
 
     /// An activity that has been added, and is not finished in the store.
@@ -280,152 +292,98 @@ impl Deliveries {
 
     /// Adds an activity of the outbox, for these servers. If it is known as a delayed one, only its removal is repeated.
     pub fn add_new(&mut self, now: Wall, key: UserId, outgoing: Outgoing, servers: BTreeSet<ServerId>) {
-        self.add(key, outgoing, servers);
+        self.add(key, Item { outgoing, waiting: servers, write_at: None });
         let is_finished = self.items.get(&key).is_some_and(|item| item.waiting.is_empty());
         self.write_by(key, if is_finished { now } else { after(now, DELAY_AFTER) });
     }
 
     /// Adds a delayed activity. After a takeover these come first, to keep the order.
     pub fn add_delayed(&mut self, key: UserId, mut outgoing: Outgoing) {
-        let servers = outgoing.servers.take().unwrap_or_default();
-        let has_few = |id: &ServerId| self.servers.get(id).is_none_or(|server| server.queue.len() < QUEUE_KEPT);
-        if !self.is_full() || servers.iter().any(has_few) {
-            self.add(key, outgoing, servers.into_iter().collect());
+        let waiting = BTreeSet::from_iter(outgoing.servers.take().unwrap_or_default());
+        let item = Item { outgoing, waiting, write_at: None };
+        let has_few = |server: &Server| server.queue(item.lane()).places.len() < QUEUE_KEPT;
+        if !self.is_full() || item.waiting.iter().any(|id| self.servers.get(id).is_none_or(has_few)) {
+            self.add(key, item);
         }
     }
 
-    fn add(&mut self, key: UserId, outgoing: Outgoing, waiting: BTreeSet<ServerId>) {
+    fn add(&mut self, key: UserId, item: Item) {
         if self.items.contains_key(&key) {
             return;
         }
-        for id in &waiting {
-            let server = self.servers.entry(*id).or_default();
-            server.queue.insert((0, key), outgoing.actor);
-            let next = server.ready_at.into_iter().chain([server.due(0, outgoing.actor)]).min();
-            self.schedule(*id, next);
+        for id in &item.waiting {
+            let queue = self.servers.entry(*id).or_default().queue_mut(item.lane());
+            queue.places.insert((0, key), item.outgoing.actor);
+            let next = queue.ready_at.into_iter().chain([queue.due(0, item.outgoing.actor)]).min();
+            self.schedule(*id, item.lane(), next);
         }
-        self.queued += waiting.len();
-        self.items.insert(key, Item { outgoing, waiting, write_at: None });
+        self.queued += item.waiting.len();
+        self.items.insert(key, item);
     }
 
-    /// Ends the pauses of a server's queue. If it fails again, they start short.
+    /// Ends the pauses of a server's queues. If it fails again, they start short.
     pub fn retry(&mut self, now: Wall, id: ServerId) {
-        let Some(server) = self.servers.get_mut(&id) else { return };
-        server.failures = server.failures.min(1);
-        server.not_before = now;
-        server.rejected.clear();
-        let next = server.next(now).map(|(at, _)| at);
-        self.schedule(id, next);
+        for lane in LANES {
+            let Some(server) = self.servers.get_mut(&id) else { return };
+            server.queue_mut(lane).retry(now);
+            self.reschedule(now, id, lane);
+        }
     }
 
     /// Starts an attempt, if one is due. Each must be ended with [`Self::finish`].
     pub fn poll_send(&mut self, now: Wall) -> Option<(ServerId, UserId)> {
+        loop {
+            let (class, id) = self.next_due(now)?;
+            let lane = CLASS_LANES[class];
+            self.schedule(id, lane, None);
+            let server = self.servers.get_mut(&id)?;
+            let Some((_, place @ (_, key))) = server.queue(lane).next(now) else { continue };
+
+            // Mastodon drops a forwarded reply whose parent it lacks. The end of the own attempt schedules this lane again.
+            let signer = server.queue(lane).places[&place];
+            if lane == Lane::Forwarded && server.own.has_earlier(key, signer) {
+                continue;
+            }
+
+            server.queue_mut(lane).sending = Some(place);
+            self.sending[class] += 1;
+            return Some((id, key));
+        }
+    }
+
+    /// The first class with a free slot and a server that is due, and that server.
+    fn next_due(&self, now: Wall) -> Option<(usize, ServerId)> {
         // A time beyond the longest pause was set while the clock was ahead.
         let is_due = |(at, _): &&(Wall, ServerId)| *at <= now || *at > after(now, PAUSE_LIMIT);
         let due = |class: usize| self.ready[class].first().filter(is_due).or(self.ready[class].last().filter(is_due));
         let has_slot = |class: &usize| self.sending[*class] < SENDING_MAX[*class];
-        let (class, next) = (0..SENDING_MAX.len()).filter(has_slot).find_map(|class| Some((class, *due(class)?)))?;
-        self.ready[class].remove(&next);
-        let server = self.servers.get_mut(&next.1)?;
-        let (_, first) = server.next(now)?;
-        server.sending = Some(first);
-        server.ready_at = None;
-        self.sending[class] += 1;
-        Some((next.1, first.1))
+        (0..SENDING_MAX.len()).filter(has_slot).find_map(|class| Some((class, due(class)?.1)))
     }
 
-    /// Ends the attempt at a server. `origin` names the server, if the attempt got that far.
-    pub fn finish(&mut self, now: Wall, id: ServerId, origin: Option<String>, attempt: Attempt) {
+    /// Ends an attempt that [`Self::poll_send`] has started. `origin` names the server, if the attempt got that far.
+    pub fn finish(&mut self, now: Wall, (id, key): (ServerId, UserId), origin: Option<String>, attempt: &Attempt) {
+        let Some(lane) = self.items.get(&key).map(Item::lane) else { return };
         let Some(server) = self.servers.get_mut(&id) else { return };
-        let Some(sent) = server.sending.take() else { return };
-        self.sending[server.class()] -= 1;
-        server.status.origin = origin.unwrap_or_else(|| std::mem::take(&mut server.status.origin));
-        if let Attempt::Refused(error)
-        | Attempt::Rejected(error)
-        | Attempt::Declined(error)
-        | Attempt::Failed(error, _) = &attempt
-        {
-            // Nothing is known of a time without attempts, so an earlier failure does not count towards giving up.
-            if server.status.last_error.as_ref().is_some_and(|(at, _)| now > after(*at, PAUSE_LIMIT)) {
-                server.failures = 0;
-                server.status.failing_since = None;
-            }
-            server.status.last_error = Some((now, error.chars().take(ERROR_CHARS_MAX).collect()));
+        let Some(sent) = server.queue_mut(lane).sending.take() else { return };
+        self.sending[server.class(lane)] -= 1;
+
+        let ended = server.queue_mut(lane).finish([now, self.measured], sent, attempt, &self.items);
+        server.note(now, lane, attempt);
+        if let Some(origin) = origin {
+            server.status.origin = origin;
         }
-        let sender = server.queue.get(&sent).copied().unwrap_or(UserId::NOBODY);
-        let mut ended = vec![sent];
-        match attempt {
-            Attempt::Skipped => {}
-            Attempt::Postponed => (ended, server.not_before) = (Vec::new(), after(now, Duration::from_secs(1))),
-            Attempt::Delivered | Attempt::Refused(_) => {
-                server.not_before = server.not_before.min(now);
-                server.failures = 0;
-                server.status.failing_since = None;
-                server.rejected.remove(&sender);
-                server.status.last_success =
-                    server.status.last_success.max((attempt == Attempt::Delivered).then_some(now));
-            }
-            Attempt::Withheld => {
-                server.failures = 0;
-                server.status.failing_since = None;
-                server.rejected.clear();
-                ended = server.repeats(&self.items);
-                server.not_before = after(now, Duration::from_secs(BACKOFF.max));
-            }
-            Attempt::Rejected(_) | Attempt::Declined(_) | Attempt::Failed(..) => {
-                ended = Self::fail(now, self.measured, server, sent, sender, &attempt, &self.items)
-            }
+        self.reschedule(now, id, lane);
+        if lane == Lane::Own {
+            self.reschedule(now, id, Lane::Forwarded);
         }
-        for queued in &ended {
-            server.queue.remove(queued);
-        }
+
         self.queued -= ended.len();
-        if server.queue.is_empty() {
-            server.rejected.clear();
-        }
-        let next = server.next(now).map(|(at, _)| at);
-        self.schedule(id, next);
-        for (_, key) in ended {
+        for key in ended {
             let Some(item) = self.items.get_mut(&key) else { continue };
             item.waiting.remove(&id);
             let at = if item.waiting.is_empty() { now } else { after(now, REWRITE_AFTER) };
             self.write_by(key, at);
         }
-    }
-
-    /// Backs off after a failure. Returns the activities that are given up.
-    fn fail(
-        now: Wall,
-        measured: Wall,
-        server: &mut Server,
-        sent: Place,
-        sender: UserId,
-        attempt: &Attempt,
-        items: &BTreeMap<UserId, Item>,
-    ) -> Vec<Place> {
-        let asked = if let Attempt::Failed(_, Some(seconds)) = attempt { *seconds } else { 0 };
-        let pause = Duration::from_secs(BACKOFF.pause(server.failures).max(asked)).min(limits::DAY);
-        server.failures = server.failures.saturating_add(1);
-        let rejected_since =
-            (!matches!(attempt, Attempt::Failed(..))).then(|| server.reject(now, sent, sender, attempt));
-        // The age of an activity alone is no reason, because federation may have been off. A server that is gone gets
-        // one attempt an hour, and collects no queue.
-        let is_old = |time: Wall| now.min(measured) >= after(time, limits::DELIVERY_AGE_MAX);
-        // A server that blocks this site may still take an undo, so each activity gets its attempt there.
-        let is_broken = !matches!(attempt, Attempt::Declined(_));
-        let has_failed_long = is_old(*server.status.failing_since.get_or_insert(now));
-        let is_gone = has_failed_long && is_broken;
-        if is_gone || rejected_since.is_none() {
-            server.not_before = after(now, pause);
-        }
-        let is_hopeless = |((passes, key), by): &(&Place, &UserId)| {
-            is_gone
-                || (is_broken && **by == sender && rejected_since.is_some_and(is_old))
-                || (*passes > 0 && has_failed_long)
-                // A declined activity passes at its first attempt, and may be old because it was withheld.
-                || (*passes > u32::from(!is_broken) && items.get(key).is_none_or(|item| is_old(item.outgoing.written)))
-        };
-        server.queue.iter().filter(is_hopeless).map(|(place, _)| *place).collect()
     }
 
     fn write_by(&mut self, key: UserId, at: Wall) {
@@ -469,10 +427,11 @@ impl Deliveries {
         if let Some(planned) = item.write_at.take() {
             self.unstored.remove(&(planned, key));
         }
-        let is_busy = |id: &ServerId| self.servers.get(id).is_some_and(|server| server.needs_soon(key));
+        let lane = item.lane();
+        let is_busy = |id: &ServerId| self.servers.get(id).is_some_and(|server| server.queue(lane).needs_soon(key));
         if servers == 0 || (is_full && !item.waiting.iter().any(is_busy)) {
             for id in self.items.remove(&key).into_iter().flat_map(|item| item.waiting) {
-                let queue = &mut self.servers.entry(id).or_default().queue;
+                let queue = &mut self.servers.entry(id).or_default().queue_mut(lane).places;
                 if queue.remove(&(0, key)).is_none() {
                     queue.retain(|(_, queued), _| *queued != key);
                 }

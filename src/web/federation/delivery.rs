@@ -82,7 +82,7 @@ enum Importance {
     Correction,
     /// See [`Activity::is_news`].
     News,
-    /// Many servers reject a forwarded activity, or fail while its origin is down. That must not hold up our own.
+    /// Many servers reject a forwarded activity, or fail while its origin is down. That must not hold up other forwards.
     Forwarded,
 }
 
@@ -98,8 +98,8 @@ impl Importance {
     }
 }
 
-/// The server of an attempt, one of its inboxes if the attempt got that far, and the result.
-type Ended = (ServerId, Option<Url>, Attempt);
+/// The server and the activity of an attempt, one of its inboxes if the attempt got that far, and the result.
+type Ended = ((ServerId, UserId), Option<Url>, Attempt);
 
 struct Sender {
     site: Site,
@@ -285,7 +285,7 @@ impl Sender {
     }
 
     fn start_attempts(&mut self) {
-        while let Some((server, key)) = self.deliveries.poll_send(self.site.now()) {
+        while let Some(sent @ (server, key)) = self.deliveries.poll_send(self.site.now()) {
             let site = self.site.clone();
             let outgoing = self.deliveries.get(key).cloned();
             let shared = self.prepared.entry(key).or_insert_with(Shared::new);
@@ -297,26 +297,26 @@ impl Sender {
             let prepared = Arc::clone(&shared.prepared);
             let may_wait = self.rules_changed.elapsed() < UNBLOCK_WAIT;
             self.attempts.spawn(async move {
-                let Some(outgoing) = outgoing else { return (server, None, Attempt::Skipped) };
+                let Some(outgoing) = outgoing else { return (sent, None, Attempt::Skipped) };
                 let Ok(prepared) = prepared.get_or_try_init(|| prepare(&site, key, &outgoing)).await else {
-                    return (server, None, Attempt::Postponed);
+                    return (sent, None, Attempt::Postponed);
                 };
-                let Some(to) = prepared.servers.get(&server) else { return (server, None, Attempt::Skipped) };
+                let Some(to) = prepared.servers.get(&server) else { return (sent, None, Attempt::Skipped) };
                 let result = match site.check(&to.url) {
                     Err(_) if recipients::is_blocked(&site, &to.url) => Attempt::Withheld,
                     Err(_) => Attempt::Skipped,
                     Ok(()) if to.has_suspended && may_wait => Attempt::Postponed,
                     Ok(()) => attempt(&site, &outgoing, prepared, server).await,
                 };
-                (server, Some(to.url.clone()), result)
+                (sent, Some(to.url.clone()), result)
             });
         }
     }
 
-    fn finish(&mut self, (server, url, attempt): Ended) {
+    fn finish(&mut self, (sent @ (server, _), url, attempt): Ended) {
         let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
         self.withheld.extend(url.filter(|_| attempt == Attempt::Withheld).map(|url| (server, url)));
-        self.deliveries.finish(self.site.now(), server, origin, attempt);
+        self.deliveries.finish(self.site.now(), sent, origin, &attempt);
     }
 }
 

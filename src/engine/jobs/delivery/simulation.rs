@@ -91,7 +91,7 @@ struct Side {
     deliveries: Deliveries,
     next_rescan: u64,
     /// The requests that hang, each with its timeout.
-    hanging: Vec<(u64, usize)>,
+    hanging: Vec<(u64, usize, UserId)>,
 }
 
 /// An acknowledged activity.
@@ -197,33 +197,33 @@ impl World {
         }
     }
 
-    fn finish(&mut self, side: usize, server: usize, attempt: Attempt) {
+    fn finish(&mut self, side: usize, server: usize, key: UserId, attempt: Attempt) {
         let attempt = match (self.mutant, attempt) {
             (Some(Mutant::NoRetry), Attempt::Failed(error, _)) => Attempt::Refused(error),
             (Some(Mutant::LongPause), Attempt::Failed(error, _)) => Attempt::Failed(error, Some(180)),
             (_, attempt) => attempt,
         };
         let now = self.wall();
-        self.sides[side].deliveries.finish(now, ServerId::of(&origin(server)), Some(origin(server)), attempt);
+        self.sides[side].deliveries.finish(now, (ServerId::of(&origin(server)), key), Some(origin(server)), &attempt);
     }
 
     fn send(&mut self, side: usize) -> Result<(), String> {
         let now = self.now;
         let wall = self.wall();
         let failed = || Attempt::Failed("no response".into(), None);
-        let ended = Vec::from_iter(self.sides[side].hanging.extract_if(.., |(timeout, _)| *timeout <= now));
-        ended.into_iter().for_each(|(_, server)| self.finish(side, server, failed()));
+        let ended = Vec::from_iter(self.sides[side].hanging.extract_if(.., |(timeout, ..)| *timeout <= now));
+        ended.into_iter().for_each(|(_, server, key)| self.finish(side, server, key, failed()));
         while (self.mutant != Some(Mutant::OneRequest) || self.sides[side].hanging.is_empty())
             && let Some((id, key)) = self.sides[side].deliveries.poll_send(wall)
         {
             let server = (0..SERVERS).find(|server| ServerId::of(&origin(*server)) == id).unwrap();
             match self.health[server] {
-                Health::Down => self.finish(side, server, failed()),
-                Health::Hanging => self.sides[side].hanging.push((now + TIMEOUT, server)),
-                Health::Rejecting(bad) if bad == key => self.finish(side, server, Attempt::Rejected("500".into())),
+                Health::Down => self.finish(side, server, key, failed()),
+                Health::Hanging => self.sides[side].hanging.push((now + TIMEOUT, server, key)),
+                Health::Rejecting(bad) if bad == key => self.finish(side, server, key, Attempt::Rejected("500".into())),
                 Health::Up | Health::Rejecting(_) => {
                     self.receive(server, key)?;
-                    self.finish(side, server, Attempt::Delivered);
+                    self.finish(side, server, key, Attempt::Delivered);
                 }
             }
         }
@@ -310,9 +310,9 @@ impl World {
     fn check_idle(&self) -> Result<(), String> {
         let Side { store, deliveries, .. } = &self.sides[0];
         let stored = store.all(Collection::Outbox).chain(store.all(Collection::Delayed)).count();
-        let Deliveries { items, unstored, queued, ready: [healthy, failing], .. } = deliveries;
-        let kept = [stored, items.len(), unstored.len(), *queued, healthy.len(), failing.len()];
-        if kept == [0; 6] { Ok(()) } else { Err(format!("it still keeps {kept:?}")) }
+        let Deliveries { items, unstored, queued, ready, .. } = deliveries;
+        let kept = [stored, items.len(), unstored.len(), *queued, ready.iter().flatten().count()];
+        if kept == [0; 5] { Ok(()) } else { Err(format!("it still keeps {kept:?}")) }
     }
 }
 
@@ -439,7 +439,7 @@ fn a_rejected_sender_waits_alone_and_keeps_its_order() {
     }
     let mut send = |now, attempt| {
         let (_, key) = deliveries.poll_send(now)?;
-        deliveries.finish(now, server, None, attempt);
+        deliveries.finish(now, (server, key), None, &attempt);
         Some(key.0[0])
     };
     assert_eq!(send(now, Attempt::Rejected("401".into())), Some(1));
