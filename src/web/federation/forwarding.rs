@@ -19,11 +19,14 @@ use gaggle_protocol::model::record::operator_id;
 
 /// Queues an activity that has just been applied, if others need it. After an error its sender repeats both steps.
 pub(super) async fn queue(site: &Site, sender: &Remote, activity: &Activity, body: &[u8]) -> ApiResult<()> {
-    let is_allowed = activity.is_signed
-        && body.len() <= limits::FORWARDED_BYTES_MAX
-        && sender.supports(capability::FORWARDING)
-        && site.check(&activity.actor).is_ok();
-    let Some((forward, note)) = subject(site, sender, activity).filter(|_| is_allowed) else { return Ok(()) };
+    if !activity.is_signed || body.len() > limits::FORWARDED_BYTES_MAX || !sender.supports(capability::FORWARDING) {
+        return Ok(());
+    }
+    let Some((forward, note)) = subject(site, sender, activity) else { return Ok(()) };
+    if !forward.is_delete && site.check(&activity.actor).is_err() {
+        return Ok(());
+    }
+
     let Some(signer) = site.client.read(reads::federation::forwarder(forward.clone())).await? else { return Ok(()) };
     if let Some(note) = note {
         // A repeat with another text is not stored.

@@ -9,6 +9,7 @@ use super::outages::three_hosts;
 use super::peer::{Peer, copy, path, uri, with};
 use super::{id_of, send, until, user_at};
 use gaggle_base::limits;
+use gaggle_testkit::processes::app::text;
 
 const NOTHING: [&str; 0] = [];
 
@@ -26,6 +27,16 @@ fn below_post(Neighbours { ann, far, .. }: &Neighbours) -> Value {
     json!({"inReplyTo": post["uri"]})
 }
 
+/// The types of all that Cy's server has got or is about to get. A forwarded reply marks the end of that queue.
+fn forwarded(all @ Neighbours { ann, near, far, .. }: &Neighbours) -> Vec<String> {
+    let post = send(ann, "statuses", json!({"status": "last"}));
+    let reply = near.note("bob", "last", json!({"inReplyTo": post["uri"]}));
+    let marker = all.signed("bob", "Create", &reply);
+    let mut arrived = far.take_until(&marker["id"]);
+    arrived.retain(|activity| activity["object"]["id"] != post["uri"]);
+    arrived.iter().map(|activity| text(&activity["type"])).collect()
+}
+
 fn changes_follow_a_boost(all: &Neighbours) {
     let note = boosted(all, "first");
     for (kind, object) in [("Update", edited(&note, 1, &"long ".repeat(8_000))), ("Delete", note["id"].clone())] {
@@ -41,10 +52,10 @@ fn a_reply_is_forwarded_once(all @ Neighbours { ann, near, far, .. }: &Neighbour
     let sent = all.signed("bob", "Create", &reply);
     near.deliver("bob", sent.clone());
     far.deliver("cy", sent.clone());
-    assert_eq!(all.reached_far(), ["Create"]);
+    assert_eq!(forwarded(all), ["Create"]);
     assert!(far.has_unchanged(&sent) && !near.has_unchanged(&sent));
     all.signed("bob", "Delete", &reply["id"]);
-    assert_eq!(all.reached_far(), ["Delete"]);
+    assert_eq!(forwarded(all), ["Delete"]);
 }
 
 fn nothing_else_is_forwarded(all @ Neighbours { ann, near, far, .. }: &Neighbours) {
@@ -67,7 +78,7 @@ fn nothing_else_is_forwarded(all @ Neighbours { ann, near, far, .. }: &Neighbour
         send(ann, &route.replace("ID", &id_of(ann, &near.handle(name))), json!({"type": "silence"}));
         all.signed(name, "Create", &near.note(name, "rude", below.clone()));
     }
-    assert_eq!(all.reached_far(), NOTHING);
+    assert_eq!(forwarded(all), NOTHING);
 }
 
 fn one_sender_has_a_budget(all @ Neighbours { near, .. }: &Neighbours) {
@@ -78,18 +89,32 @@ fn one_sender_has_a_budget(all @ Neighbours { near, .. }: &Neighbours) {
         all.signed("busy", "Create", &near.note("busy", "again", below.clone()));
     }
     // The budget grows by one each minute.
-    assert!((most..most + 10).contains(&all.reached_far().len()));
+    assert!((most..most + 10).contains(&forwarded(all).len()));
+}
+
+fn a_delete_follows_a_reply_after_a_block_or_a_suspension(all @ Neighbours { ann, near, far, .. }: &Neighbours) {
+    let below = below_post(all);
+    for (name, route) in [("rude", "accounts/ID/block"), ("worse", "admin/accounts/ID/action")] {
+        near.actor(name, json!({}));
+        let reply = near.note(name, "regretted", below.clone());
+        all.signed(name, "Create", &reply);
+        far.take("Create");
+        send(ann, &route.replace("ID", &id_of(ann, &near.handle(name))), json!({"type": "suspend"}));
+        all.signed(name, "Update", &edited(&reply, 1, "worse"));
+        all.signed(name, "Delete", &reply["id"]);
+        assert_eq!(forwarded(all), ["Delete"], "{name}");
+    }
 }
 
 /// This check comes last, because it leaves Bob's server blocked.
-fn a_blocked_server_deletes_only_here(all @ Neighbours { ann, near, .. }: &Neighbours) {
+fn a_blocked_server_still_deletes(all @ Neighbours { ann, near, far, .. }: &Neighbours) {
     let note = boosted(all, "before the block");
     let status = copy(ann, &note);
     let is_shown = || ann.ask("GET", &path(&status, ""), "").0 == 200;
     add_rule(ann, "block", json!({"domain": near.domain, "severity": "suspend"}));
     until(false, is_shown);
     all.signed("bob", "Delete", &note["id"]);
-    assert!(!all.reached_far().contains(&"Delete".to_owned()));
+    assert_eq!(far.take("Delete")["object"], note["id"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -99,7 +124,8 @@ async fn signed_public_activities_are_forwarded() {
         a_reply_is_forwarded_once,
         nothing_else_is_forwarded,
         one_sender_has_a_budget,
-        a_blocked_server_deletes_only_here,
+        a_delete_follows_a_reply_after_a_block_or_a_suspension,
+        a_blocked_server_still_deletes,
     ])
     .await;
 }
@@ -119,6 +145,6 @@ async fn a_forwarded_delete_outlives_the_delivering_host() {
         let delete = all.far.take("Delete");
         assert_eq!([&delete["object"], &delete["actor"]], [&note["id"], &note["attributedTo"]]);
         all.far.deliver("cy", delete);
-        assert!(!all.reached_far().into_iter().chain(all.near.received()).any(|kind| kind == "Delete"));
+        assert!(!forwarded(&all).into_iter().chain(all.near.received()).any(|kind| kind == "Delete"));
     });
 }

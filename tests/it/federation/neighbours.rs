@@ -42,7 +42,7 @@ impl Neighbours {
         Self { ann, dot, near, far }
     }
 
-    /// The types of all that Cy's server has got or is about to get. A pin marks the end of its queue.
+    /// The types of all that Cy's server has got, once a pin has marked the end of the site's own activities.
     pub(super) fn reached_far(&self) -> Vec<String> {
         let last = self.ann.call("POST", "/api/v1/statuses", "", &json!({"status": "last"}));
         self.ann.call("POST", &super::peer::path(&last, "/pin"), "", &json!({}));

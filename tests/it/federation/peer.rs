@@ -268,6 +268,15 @@ impl Peer {
         self.state.lock().unwrap().inbox.drain(..=at).next_back().unwrap()
     }
 
+    /// Waits for the activity with this id, removes it from the inbox with all earlier ones, and returns those.
+    #[track_caller]
+    pub(super) fn take_until(&self, id: &Value) -> Vec<Value> {
+        let position = || self.state.lock().unwrap().inbox.iter().position(|activity| activity["id"] == *id);
+        until(true, || position().is_some());
+        let at = position().unwrap();
+        self.state.lock().unwrap().inbox.drain(..=at).take(at).collect()
+    }
+
     /// The types of the activities in the inbox, the oldest first.
     pub(crate) fn received(&self) -> Vec<String> {
         self.state.lock().unwrap().inbox.iter().map(|activity| text(&activity["type"])).collect()

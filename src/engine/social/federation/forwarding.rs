@@ -3,7 +3,8 @@
 //! Ann boosts Bob's post to her follower Cy, on a third server. Bob's server does not know Cy, so only this site can tell
 //! Cy's that the post is deleted. The same holds for Bob's reply to Ann, without which Cy sees half a thread.
 //!
-//! This is decided again before each attempt, so a block, a removal or a later edit also stops what waits.
+//! This is decided again before each attempt, so a block, a removal or a later edit also stops what waits. No
+//! block or suspension stops a delete, because the other servers would keep what they got from this site before.
 
 use std::collections::BTreeSet;
 
@@ -39,18 +40,17 @@ pub(super) fn signer(view: View<'_>, forward: &Forward) -> Option<UserId> {
 pub(super) fn spreaders(view: View<'_>, forward: &Forward) -> Vec<UserId> {
     let rows = view.rows;
     let post = &forward.post;
-    if !is_in_effect(view, forward)
-        || posts::audience(rows, post).is_some()
-        || moderation::is_suspended(rows, post.author)
-    {
+    if !is_in_effect(view, forward) || posts::audience(rows, post).is_some() {
         return Vec::new();
     }
+
+    let is_stopped = |user: UserId| {
+        moderation::is_suspended(rows, post.author)
+            || moderation::is_suspended(rows, user)
+            || blocks::is_blocking(view, user, post.author)
+    };
     let mut all = Vec::from_iter(host_of_reply(view, forward).into_iter().chain(sharers(view, post)));
-    all.retain(|user| {
-        !names::is_remote(rows, *user)
-            && !moderation::is_suspended(rows, *user)
-            && !blocks::is_blocking(view, *user, post.author)
-    });
+    all.retain(|user| !names::is_remote(rows, *user) && (forward.is_delete || !is_stopped(*user)));
     all
 }
 
