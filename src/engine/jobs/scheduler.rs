@@ -13,7 +13,7 @@ use super::turns::{Backoff, Turns};
 use gaggle_base::id::{ProcessId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_protocol::model::job::{Checkpoint, Job, JobPage};
+use gaggle_protocol::model::job::{Checkpoint, Job, JobPage, Task};
 use gaggle_protocol::model::record::key_of;
 
 /// How long one attempt may take.
@@ -217,7 +217,14 @@ pub fn begin(now: Wall, job: &Job, me: ProcessId) -> Option<Job> {
 
 /// The record that replaces `begun` after a failure.
 pub fn fail(now: Wall, begun: &Job) -> Job {
-    Job { due: after(now, Duration::from_secs(BACKOFF.pause(begun.attempts.saturating_sub(1)))), ..begun.clone() }
+    let mut due = after(now, Duration::from_secs(BACKOFF.pause(begun.attempts.saturating_sub(1))));
+    // The cache that has made the attempt fail expires by then.
+    if let Task::Refetch(_, _, deadline) = begun.task
+        && now < deadline
+    {
+        due = due.min(deadline);
+    }
+    Job { due, ..begun.clone() }
 }
 
 #[cfg(test)]
@@ -225,7 +232,6 @@ mod tests {
     use super::*;
     use gaggle_base::id::{Origin, Seq};
     use gaggle_base::time::Hlc;
-    use gaggle_protocol::model::job::Task;
 
     fn at(seconds: u64) -> Wall {
         Wall(seconds * 1_000_000)

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 
 use super::cut_off::{ANN, BEN, BOB, CUT_OFF, PAUSE_MS};
 use super::host::DOMAINS;
+use super::options::Fault;
 use super::users::{Community, User};
 use super::world::World;
 use gaggle_base::build;
@@ -75,6 +76,35 @@ fn forwarded_changes(world: &mut World, community: &mut Community) -> Vec<String
         (found != wanted).then(|| format!("{case}: {found:?} is shown"))
     };
     expected.into_iter().filter_map(problem).collect()
+}
+
+/// Ben edits a post while a cache serves its first version, and only Bob's server tells us.
+pub(super) fn cached_edits(world: &mut World) -> Vec<String> {
+    let mut community = Community::register(world);
+    community.introduce(world);
+    world.network.drops_deliveries = true;
+    world.network.faults.push(Fault::Cache);
+    world.pinned = Some(0);
+    let mut problems = Vec::new();
+    for cached_seconds in [180, 175, 160, 100, 5] {
+        let status = fetched_post(world, &mut community);
+        world.skip(Duration::from_secs(180 - cached_seconds));
+        let [bob, ben] = [BOB, BEN].map(|user| &community.users[user]);
+        let line = format!("PUT v1/statuses/{}", text(&status["id"]));
+        let edited = ben.call(world, &line, &line, &json!({"status": "new"})).unwrap();
+        let note = json!({"id": status["uri"], "type": "Note", "attributedTo": ben.uri, "content": "new",
+            "to": [gaggle_federation::PUBLIC], "updated": edited["edited_at"]});
+        assert_eq!(deliver(world, bob, &activity("Update", ben, &note)), 202);
+
+        // The job's deadline is three minutes, rounded up to a whole one.
+        let is_shown = (0..50).any(|_| {
+            world.skip(Duration::from_secs(3));
+            world.pass(2_000);
+            shown(world, &status["uri"]).is_some_and(|text| text == "new")
+        });
+        problems.extend((!is_shown).then(|| format!("an edit is missing after a cache of {cached_seconds} s")));
+    }
+    problems
 }
 
 /// A report does not wait for the host, and a link never shortens its comment.
