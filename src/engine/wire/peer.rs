@@ -134,7 +134,8 @@ pub enum SenderMessage {
     SnapshotPart(Part),
     /// Digests of blocks of the log that both hosts hold.
     Digests(Vec<LogDigest>),
-    /// Whether the receiver may omit the `Held` for entries from other senders. It sends what it has omitted so far.
+    /// Whether the receiver may omit the `Held` for entries from other senders. Only a process of wire version 16 sends it,
+    /// and later ones omit nothing.
     Quiet(bool),
 }
 

@@ -7,6 +7,7 @@
 mod absence;
 mod checks;
 mod cut_off;
+mod healthy;
 mod host;
 mod network;
 mod options;
@@ -70,6 +71,21 @@ fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
 #[test]
 fn forwarded_activities_reports_and_votes_survive_a_partition() {
     run_script("forwarded_activities_reports_and_votes_survive_a_partition", other_programs::run);
+}
+
+#[test]
+fn a_forwarded_edit_arrives_when_the_cache_of_its_server_expires() {
+    run_script("a_forwarded_edit_arrives_when_the_cache_of_its_server_expires", other_programs::cached_edits);
+}
+
+#[test]
+fn reading_a_new_notification_at_another_host_stores_nothing() {
+    run_script("reading_a_new_notification_at_another_host_stores_nothing", healthy::reads);
+}
+
+#[test]
+fn the_first_write_after_a_link_is_cut_crosses_promptly() {
+    run_script("the_first_write_after_a_link_is_cut_crosses_promptly", healthy::cut_link);
 }
 
 #[test]

@@ -140,13 +140,6 @@ impl Node {
         }
         if let Some(host) = self.host_of(from).filter(|_| heartbeat.number > 0 && self.relay.is_active()) {
             let record = heartbeat.view.as_ref().map(|view| &view.record);
-            if let Some(record) = record.filter(|record| record.host == host) {
-                // With two copies, a host shows an entry once it has it from its creator. With more, it waits for reports.
-                let topology = &self.config.topology;
-                let is_enough = topology.ack.copies(u32::try_from(topology.hosts.len()).unwrap_or(u32::MAX)) <= 2;
-                let may_be_quiet = |to| is_enough && self.reports.version_of(to) >= capability::QUIET_STREAMS;
-                self.relay.on_heard(now.mono, record, may_be_quiet, out);
-            }
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
             self.clones.on_heard(now.mono, from, host, heartbeat.boot_id, out);

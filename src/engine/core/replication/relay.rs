@@ -65,19 +65,6 @@ impl Relay {
         sender.pump_all(now, out);
     }
 
-    /// Handles the record in a heartbeat of another host.
-    pub(crate) fn on_heard(
-        &mut self,
-        now: Instant,
-        record: &HostRecord,
-        may_be_quiet: impl Fn(ProcessId) -> bool,
-        out: &mut Outputs,
-    ) {
-        if let Some(sender) = &mut self.sender {
-            sender.on_heard(now, record.host, &record.vector, may_be_quiet, out);
-        }
-    }
-
     /// Reopens the stream to a peer that has reconnected.
     pub(crate) fn on_link_up(&mut self, now: Instant, peer: ProcessId, out: &mut Outputs) {
         if let Some(sender) = &mut self.sender {

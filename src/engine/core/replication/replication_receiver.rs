@@ -11,8 +11,8 @@
 //! causal broadcast.
 //!
 //! A relay's own batches are acknowledged right after their commit, because a client may be waiting. Entries from
-//! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them. On a
-//! quiet stream only this host's own entries are.
+//! elsewhere are reported to it together after `HELD_DELAY`, since that only saves it from forwarding them. It also
+//! tells that host when no earlier entry can arrive, so that a read of notifications need not store a checkpoint.
 //!
 //! # Snapshots
 //!
@@ -62,8 +62,6 @@ struct Stream {
     acknowledged: Option<VersionVector>,
     /// When the next `Held` is due.
     ack_at: Option<Instant>,
-    /// See [`SenderMessage::Quiet`].
-    is_quiet: bool,
     /// The relay's pending snapshot offer: the vector after which its log begins.
     offer: Option<VersionVector>,
 }
@@ -133,11 +131,7 @@ impl ReplicationReceiver {
             return refuse(from, id, out);
         };
         match message {
-            SenderMessage::Open => {}
-            SenderMessage::Quiet(is_quiet) => {
-                stream.is_quiet = is_quiet;
-                stream.acknowledge(from, &self.held, out);
-            }
+            SenderMessage::Open | SenderMessage::Quiet(_) => {}
             SenderMessage::Batch { batches, .. } => {
                 if !stream.on_batches(batches, writer, out) {
                     self.close(now, from, out);
@@ -162,7 +156,6 @@ impl ReplicationReceiver {
             next_arrival: 0,
             acknowledged: None,
             ack_at: None,
-            is_quiet: false,
             offer: None,
         };
         stream.acknowledge(from, &self.held, out);
@@ -273,12 +266,6 @@ impl ReplicationReceiver {
         writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {
-        // Other hosts show this host's entries only while they know that it holds them, so no stream is quiet about those.
-        if store_state.origin.is_some_and(|own| store_state.vector.get(own) > self.held.get(own)) {
-            for stream in self.streams.values_mut() {
-                stream.ack_at.get_or_insert(now + limits::HELD_DELAY);
-            }
-        }
         self.held.clone_from(&store_state.vector);
         self.cursor.clone_from(&store_state.snapshot);
         let parts_before = self.persisting_parts.len();
@@ -438,7 +425,7 @@ impl Stream {
 
     /// Sends `Held` if it is due, or schedules it if the vector has changed.
     fn acknowledge_if_due(&mut self, now: Instant, relay: ProcessId, held: &VersionVector, out: &mut Outputs) {
-        if self.acknowledged.as_ref() == Some(held) || (self.is_quiet && self.ack_at.is_none()) {
+        if self.acknowledged.as_ref() == Some(held) {
             self.ack_at = None;
         } else if now >= *self.ack_at.get_or_insert(now + limits::HELD_DELAY) {
             self.acknowledge(relay, held, out);

@@ -17,7 +17,6 @@
 //! ignored. Merges are idempotent, so two relays on one host only cause duplicates, and a snapshot's parts may be read
 //! at different times. Each part carries its vector, and the log resumes after what all parts covered.
 
-mod gossip;
 mod pace;
 #[cfg(test)]
 mod tests;
@@ -25,7 +24,6 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use self::gossip::Gossip;
 use self::pace::Pace;
 use crate::core::io::{Output, Outputs, ReadId};
 use crate::service::commit::{EntryBatch, LogRead, StoreState};
@@ -53,7 +51,6 @@ struct Stream {
     /// The send time of each unacknowledged snapshot part.
     parts_in_flight: VecDeque<Instant>,
     pace: Pace,
-    gossip: Gossip,
     /// When the receiver was found to lack other hosts' entries, and which of those this host held then.
     foreign_mark: Option<(Instant, VersionVector)>,
     /// How far the digests of the log have been sent.
@@ -145,29 +142,6 @@ impl ReplicationSender {
             stream.to = to;
             stream.stall_timeout = limits::REPLICATION_STALL;
             stream.open(now, &mut self.ids, out);
-            // That host may have sent its last entries to only some of the others.
-            self.streams.values_mut().for_each(|stream| stream.end_quiet(now, out));
-        }
-    }
-
-    /// Handles the vector in a heartbeat of another host, to which the stream may be [quiet](gossip).
-    pub(crate) fn on_heard(
-        &mut self,
-        now: Instant,
-        host: HostId,
-        vector: &VersionVector,
-        may_be_quiet: impl Fn(ProcessId) -> bool,
-        out: &mut Outputs,
-    ) {
-        let are_all_streaming = self.streams.values().all(|stream| stream.state == State::Streaming);
-        let Some(stream) = self.streams.get_mut(&host) else { return };
-        if are_all_streaming && stream.gossip.is_calm() && stream.to.is_some_and(may_be_quiet) {
-            if stream.gossip.heard.replace(vector.clone()).is_none() {
-                stream.send(SenderMessage::Quiet(true), out);
-            }
-            self.pump(now, host, out);
-        } else {
-            stream.end_quiet(now, out);
         }
     }
 
@@ -259,7 +233,7 @@ impl ReplicationSender {
         // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it
         // can acknowledge anything. Twice the window stops both.
         let full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
-        let overdue = stream.overdue_entries(now, &foreign(&self.committed, self.host), out);
+        let overdue = stream.overdue_entries(now, &foreign(&self.committed, self.host));
         let is_forwarded = |origin: Origin| {
             overdue.get(origin) > Seq::ZERO || (origin.host != host && without_primary.contains(&origin.host))
         };
@@ -431,7 +405,6 @@ impl Stream {
             in_flight: VecDeque::new(),
             parts_in_flight: VecDeque::new(),
             pace: Pace::new(),
-            gossip: Gossip::new(now),
             foreign_mark: None,
             digests_sent: VersionVector::new(),
             digests_reading: None,
@@ -533,34 +506,15 @@ impl Stream {
     }
 
     /// Updates the mark, and returns the other hosts' entries that the receiver should have reported by now.
-    fn overdue_entries(&mut self, now: Instant, foreign: &VersionVector, out: &mut Outputs) -> VersionVector {
-        let heard = self.gossip.heard.as_ref();
-        let has =
-            |entries: &VersionVector| self.held.covers(entries) || heard.is_some_and(|heard| heard.covers(entries));
-        if self.foreign_mark.take_if(|(_, mark)| has(mark)).is_some() {
-            self.gossip.arrived_at = now;
+    fn overdue_entries(&mut self, now: Instant, foreign: &VersionVector) -> VersionVector {
+        if self.foreign_mark.as_ref().is_none_or(|(_, mark)| self.held.covers(mark)) {
+            self.foreign_mark = (!self.held.covers(foreign)).then(|| (now, foreign.clone()));
         }
-        if self.foreign_mark.is_none() && !has(foreign) {
-            self.foreign_mark = Some((now, foreign.clone()));
-        }
-        let patience = self.ack_timeout + self.gossip.lag();
-        let Some((_, mark)) = self.foreign_mark.as_ref().filter(|(at, _)| now >= *at + patience) else {
-            return VersionVector::new();
-        };
-        self.gossip.needed_at = now;
-        if self.gossip.is_quiet() {
-            self.end_quiet(now, out);
-            return VersionVector::new();
-        }
-        mark.iter().filter(|(origin, seq)| *seq > self.held.get(*origin)).collect()
-    }
-
-    /// Makes the receiver report all its entries again, and gives it the time for that.
-    fn end_quiet(&mut self, now: Instant, out: &mut Outputs) {
-        if self.gossip.heard.take().is_some() {
-            self.gossip.needed_at = now;
-            self.foreign_mark.iter_mut().for_each(|(at, _)| *at = now);
-            self.send(SenderMessage::Quiet(false), out);
+        match &self.foreign_mark {
+            Some((at, mark)) if now >= *at + self.ack_timeout => {
+                mark.iter().filter(|(origin, seq)| *seq > self.held.get(*origin)).collect()
+            }
+            Some(_) | None => VersionVector::new(),
         }
     }
 
@@ -638,7 +592,7 @@ impl Stream {
                 // Only unsent entries of the mark need a timer. Later entries wait for the next mark.
                 let idle = self.reading.is_none() && !self.is_saturated();
                 let unsent = self.foreign_mark.as_ref().filter(|(_, mark)| idle && !self.sent.covers(mark));
-                silence.into_iter().chain(unsent.map(|(at, _)| *at + self.ack_timeout + self.gossip.lag())).min()
+                silence.into_iter().chain(unsent.map(|(at, _)| *at + self.ack_timeout)).min()
             }
             State::Offering { .. } => Some(self.timer_from + limits::SNAPSHOT_TIMEOUT),
             State::Snapshot { .. } => {

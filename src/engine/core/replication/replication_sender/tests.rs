@@ -466,37 +466,3 @@ fn an_opening_stream_pings_to_restore_its_link() {
     assert_eq!(out, [rig.send(SenderMessage::SnapshotOffer { cut: VersionVector::new() })]);
     assert_eq!(rig.sender.poll_timeout(), Some(rig.now + limits::CONNECT_TIMEOUT));
 }
-
-#[test]
-fn a_quiet_stream_trusts_heartbeats_and_asks_before_it_forwards() {
-    let mut rig = Rig::offering(LONG);
-    let third = Origin { host: "c".parse().unwrap(), ..origin() };
-    let with = |seq| VersionVector::from_iter([(origin(), Seq(9)), (third, Seq(seq))]);
-    let hear = |rig: &mut Rig, seq| {
-        let mut out = Outputs::new();
-        rig.sender.on_heard(rig.now, "b".parse().unwrap(), &with(seq), |_| true, &mut out);
-        out
-    };
-    let commit = |rig: &mut Rig, seq| rig.sender.on_committed(rig.now, &with(seq), &mut Outputs::new());
-    let expire = |rig: &mut Rig| {
-        let mut out = Outputs::new();
-        rig.now = rig.sender.poll_timeout().unwrap();
-        rig.sender.handle_timeout(rig.now, &mut out);
-        out
-    };
-    rig.held(9);
-    rig.now = rig.now + Duration::from_secs(10);
-    assert_eq!(hear(&mut rig, 0), [], "no entry has shown that the third host reaches the receiver");
-    commit(&mut rig, 1);
-    rig.receive(ReceiverMessage::Held(with(1)));
-    assert_eq!(hear(&mut rig, 1), [rig.send(SenderMessage::Quiet(true))]);
-    commit(&mut rig, 2);
-    assert_eq!(hear(&mut rig, 2), []);
-    assert_eq!(rig.sender.poll_timeout(), None);
-
-    commit(&mut rig, 3);
-    assert_eq!(expire(&mut rig), [rig.send(SenderMessage::Quiet(false))]);
-    rig.receive(ReceiverMessage::Held(with(2)));
-    assert!(matches!(&expire(&mut rig)[..], [Output::ReadLog { after, .. }] if *after == [(third, Seq(2))]));
-    assert_eq!(hear(&mut rig, 2), []);
-}
