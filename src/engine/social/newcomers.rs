@@ -67,7 +67,8 @@ impl<'a> Newcomers<'a> {
         self.was_new(user, self.now)
     }
 
-    fn was_new(&self, user: UserId, date: Wall) -> bool {
+    /// Whether the site had learned of an account only recently at a date.
+    pub(crate) fn was_new(&self, user: UserId, date: Wall) -> bool {
         let load = || names::registration(self.view.rows, user).map(|(at, _)| self.date(at.hlc));
         let registered = *self.registered.borrow_mut().entry(user).or_insert_with(load);
         registered.is_none_or(|registered| date.0.saturating_sub(registered.0) < micros(NEW_FOR))

@@ -101,11 +101,17 @@ struct CaseReader<'a> {
 }
 
 impl CaseReader<'_> {
-    /// The senders of a case, by their first posts. An account leaves it when an established member follows it.
+    /// The senders of a case, by their first posts.
+    ///
+    /// An account leaves it when an established member follows it. While waves are held it stays, so that staff can
+    /// release its posts, but it is not suspended with the others.
     fn senders(&self, group: &Group) -> Vec<Posts> {
         let mut all = BTreeMap::<UserId, Vec<Hlc>>::new();
         group.members(self.view).into_iter().for_each(|(at, author)| all.entry(author).or_default().push(at));
-        let mut all = Vec::from_iter(all.into_iter().filter(|(user, _)| !self.newcomers.is_endorsed(*user)));
+        if !hold::is_on(self.view) {
+            all.retain(|user, _| !self.newcomers.is_endorsed(*user));
+        }
+        let mut all = Vec::from_iter(all);
         all.sort_by_key(|(_, posts)| posts.first().copied());
         all.truncate(SENDERS_MAX);
         all
@@ -117,7 +123,11 @@ impl CaseReader<'_> {
 
     fn targets(&self, group: &Group) -> Vec<UserId> {
         let actions = actions(self.view, group);
-        self.included(group).iter().filter(|one| !is_decided(self.view, one, &actions)).map(|(user, _)| *user).collect()
+        self.included(group).iter().filter(|one| !self.is_spared(one, &actions)).map(|(user, _)| *user).collect()
+    }
+
+    fn is_spared(&self, sender: &Posts, actions: &[BulkView]) -> bool {
+        self.newcomers.is_endorsed(sender.0) || is_decided(self.view, sender, actions)
     }
 
     fn page(&self, group: &Group, before: Option<Hlc>) -> Vec<(Hlc, Sender)> {
@@ -150,9 +160,7 @@ impl CaseReader<'_> {
         let in_force = actions.iter().filter(|action| !action.is_undone);
         let is_complete = || {
             in_force.clone().any(|action| !action.is_finished)
-                || senders
-                    .iter()
-                    .all(|one| moderation::is_suspended(view.rows, one.0) || is_decided(view, one, &actions))
+                || senders.iter().all(|one| moderation::is_suspended(view.rows, one.0) || self.is_spared(one, &actions))
         };
         let state = if in_force.clone().next().is_some() && is_complete() {
             State::Suspended

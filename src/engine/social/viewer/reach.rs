@@ -1,6 +1,6 @@
 //! Who may reach a member. Notifications, conversations and their streams ask here, and counts and push read those.
 //!
-//! Nothing stores a verdict. So whatever was held appears as soon as the member accepts or follows its sender, or
+//! No verdict is stored for a member. So whatever was held appears as soon as the member accepts or follows its sender, or
 //! moderators lift a silence or dismiss a wave.
 
 use std::iter::successors;

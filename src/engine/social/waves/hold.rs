@@ -28,24 +28,29 @@ impl HeldWaves {
     }
 
     /// Whether a post belongs to one of them.
+    ///
+    /// A listed post stays held, whatever has changed since: its text, the servers that the site knows, or the followers of
+    /// its author. A new post is held by its features until it is listed.
     pub(crate) fn has(&self, view: View<'_>, post: &PostDetails) -> bool {
         if self.0.is_empty() {
             return false;
         }
         let newcomers = Newcomers::current(view);
-        let member = (post.created, post.user);
-        let includes_sender = |group: &Group| !group.leaves_out(view, post.user);
-        if post.created >= rules::since(view.rows) {
-            let contact = contact::at(view, &newcomers, member);
-            return contact
-                .is_some_and(|post| self.0.iter().any(|(group, _)| group.covers(&post) && includes_sender(group)));
-        }
         let date = newcomers.date(post.created);
-        newcomers.had(post.user, date)
-            && self.0.iter().any(|(group, members)| {
+        if !newcomers.was_new(post.user, date) {
+            return false;
+        }
+
+        let member = (post.created, post.user);
+        let is_judged_here = post.created >= rules::since(view.rows);
+        let contact = is_judged_here.then(|| contact::at(view, &newcomers, member)).flatten();
+        self.0.iter().any(|(group, members)| {
+            let is_covered = contact.as_ref().is_some_and(|contact| group.covers(contact));
+            let is_listed = || {
                 group.waves.iter().any(|wave| stored::spans(wave, date))
                     && members.get_or_init(|| group.members(view)).contains(&member)
-                    && includes_sender(group)
-            })
+            };
+            (is_covered || is_listed()) && !group.leaves_out(view, post.user)
+        })
     }
 }

@@ -48,6 +48,9 @@ fn expand(line: &str) -> Vec<String> {
 fn perform(host: &mut Host, labels: &mut BTreeMap<String, PostId>, line: &str) {
     let [sender, options, words] = Vec::from_iter(line.split('|').map(str::trim))[..] else { panic!("{line}") };
     let option = |name: &str| options.split(' ').find_map(|one| one.strip_prefix(name));
+    if let Some(domain) = option("meets=") {
+        return host.meet(Remote(domain.trim_end_matches(".example")));
+    }
     let remote = Remote(sender);
     let path = host.fresh_id();
     let parent = option("reply=").map(|label| labels[label].clone());
