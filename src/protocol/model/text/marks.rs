@@ -1,8 +1,9 @@
 //! What folding drops, although it can tell two words apart.
 //!
 //! `إمام` (imam) and `أمام` (in front of) both fold to `امام`, and `Buße` and `Busse` to `busse`. A search may find both, but
-//! a filter for one must not hide the other. So a folded match counts only if one side merely omits marks of the other, and a
-//! `ß` meets another `ß` or its capitals `SS`.
+//! a filter for one must not hide the other. So a folded match counts only if, at each letter, one side merely omits marks of
+//! the other, and a `ß` meets another `ß` or its capitals `SS`. A stress is compared for the whole word, because its place
+//! tells `πότε` (when) from `ποτέ` (never).
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -50,7 +51,12 @@ impl Marks {
     pub(super) fn fit(&self, text: &Self, Range { start, end }: Range<usize>) -> bool {
         let found = text.combining.range((start, '\0')..(end, '\0'));
         let found = BTreeSet::from_iter(found.map(|(at, mark)| (at - start, *mark)));
-        (found.is_subset(&self.combining) || self.combining.is_subset(&found))
+        let only_in_text = Vec::from_iter(found.difference(&self.combining));
+        let contradicts = |(at, mark): &(usize, char)| {
+            only_in_text.iter().any(|(other_at, other)| at == other_at || (is_stress(*mark) && is_stress(*other)))
+        };
+
+        !self.combining.difference(&found).any(contradicts)
             && self.sharp_s.iter().all(|at| text.may_be_sharp_s.contains(&(start + at)))
             && text.sharp_s.range(start..end).all(|at| self.may_be_sharp_s.contains(&(at - start)))
     }
@@ -59,4 +65,9 @@ impl Marks {
 /// Whether a character folds together with the one before it: a mark, an invisible one, a tatweel, or a half-width voicing mark.
 fn continues_letter(char: char) -> bool {
     is_combining_mark(char) || matches!(char, '\u{ad}' | '\u{640}' | '\u{2060}' | '\u{ff9e}' | '\u{ff9f}')
+}
+
+/// Whether a mark is an acute or a grave accent, or the Greek perispomeni.
+fn is_stress(mark: char) -> bool {
+    matches!(mark, '\u{300}' | '\u{301}' | '\u{342}')
 }

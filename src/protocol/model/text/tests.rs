@@ -233,6 +233,9 @@ fn a_filter_matches_an_omitted_mark_but_not_a_different_one() {
     }
     assert_eq!([hides("Bus", "Buße"), hides("SEX", "Fußexperte")], [[false; 2]; 2]);
     assert_eq!([hides("Buße", "BUẞE"), hides("Sims", "simS")], [[true; 2]; 2]);
+    // Each side omits a mark that the other has, on another letter.
+    assert_eq!(hides("إرهاب", "ارهابًا"), [false, true]);
+    assert_eq!([hides("إرهاب", "ارهابٌ"), hides("שָׁלום", "שלוֹם")], [[true; 2]; 2]);
 }
 
 /// The walk over stored spellings relies on both.
