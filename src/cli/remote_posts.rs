@@ -43,8 +43,7 @@ mod tests {
             uri: remote.uri.clone(),
             mentions: Vec::new(),
             remote: Some(remote),
-            pending_quote: None,
-            revoked_quote: None,
+            ..FederatedView::default()
         };
         post.details.federated = Some(Box::new(view));
         post

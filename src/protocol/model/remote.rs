@@ -381,9 +381,22 @@ pub struct FederatedView {
     /// The URI of the remote post that it has quoted, if that post's author has rejected or revoked the quote.
     #[n(4)]
     pub revoked_quote: Option<String>,
+    /// The URI of the remote post that it quotes, if that post's author may not read it and so was not asked.
+    #[n(5)]
+    pub unasked_quote: Option<String>,
+    /// See [`RemotePost::updated`].
+    #[n(6)]
+    pub updated: Option<Wall>,
 }
 
 impl FederatedView {
+    /// When another server says that it was last edited. Some servers state the date of publication for an unedited post,
+    /// and this site adds microseconds to order edits without a date.
+    pub(crate) fn stated_edit(&self) -> Option<Wall> {
+        let published = self.remote.as_ref()?.published.unwrap_or_default();
+        self.updated.filter(|updated| updated.0.saturating_sub(published.0) >= 1_000_000)
+    }
+
     /// An upper bound of its encoded size, without encoding it.
     pub(super) fn content_bytes(&self) -> usize {
         let of_media = |media: &RemoteMedia| 256 + media.url.len() + media.description.as_ref().map_or(0, String::len);
@@ -395,7 +408,8 @@ impl FederatedView {
             links.map(String::len).chain(content.media.iter().map(of_media)).chain(emojis).sum::<usize>()
         };
         let mentions = self.mentions.iter().map(|(_, name)| name.len() + 2 * size_of::<UserId>());
-        self.pending_quote.as_ref().or(self.revoked_quote.as_ref()).map_or(0, String::len)
+        let quotes = [&self.pending_quote, &self.revoked_quote, &self.unasked_quote].into_iter().flatten();
+        quotes.map(String::len).sum::<usize>()
             + self.uri.len()
             + mentions.sum::<usize>()
             + self.remote.as_ref().map_or(0, of_content)

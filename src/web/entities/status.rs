@@ -172,11 +172,12 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         // For apps without quotes. Others hide a paragraph of this class.
         let link = url(quoted, base);
         content.insert_str(0, &html! { p.quote-inline { "RE: " a href=(link) { (link) } } }.into_string());
-    } else if let Some(link) = details.federated.as_ref().and_then(|own| own.pending_quote.as_ref())
+    } else if let Some(link) =
+        details.federated.as_ref().and_then(|own| own.pending_quote.as_ref().or(own.unasked_quote.as_ref()))
         && remote.is_none()
     {
         // The approval may never come, and the text would then have lost its subject.
-        content.insert_str(0, &html! { p { "RE: " a href=(link) { (link) } } }.into_string());
+        content.insert_str(0, &quote_link(link));
     }
     Some(Status {
         in_reply_to_id: details.reply_to_created.map(ids::of_timestamp),
@@ -247,6 +248,11 @@ pub fn url(post: &PostView, base: &str) -> String {
         return remote.url.as_ref().unwrap_or(&remote.uri).clone();
     }
     [base, "/@", &handle(&post.author), "/", &ids::of_timestamp(post.details.created)].concat()
+}
+
+/// The paragraph that stands for a quote which cannot be shown.
+pub(crate) fn quote_link(link: &str) -> String {
+    html! { p { "RE: " a href=(link) { (link) } } }.into_string()
 }
 
 /// The `Quote` entity, or the `ShallowQuote` inside a quoted status.

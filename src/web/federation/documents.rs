@@ -170,7 +170,10 @@ async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: Local
     let details = &post.details;
     note.quote = details.federated.as_ref().and_then(|federated| federated.pending_quote.clone());
     note.revoked_quote = details.federated.as_ref().and_then(|federated| federated.revoked_quote.clone());
-    if let Some(quoted) = post.quoted()
+    if let Some(link) = details.federated.as_ref().and_then(|federated| federated.unasked_quote.as_ref()) {
+        // No stamp will come, and Mastodon would show the quote as pending for ever.
+        note.html += &status::quote_link(link);
+    } else if let Some(quoted) = post.quoted()
         && let Some(federated) = &quoted.details.federated
     {
         note.quote = Some(federated.uri.clone());

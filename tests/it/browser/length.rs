@@ -84,6 +84,11 @@ async fn back_closes_a_dialog_and_replies_and_excerpts_follow_their_post() {
         ann.follow_link("/notifications");
         ann.wait_until("document.querySelector('main .excerpt')?.matches(':dir(rtl)')");
 
+        ben.call("POST", "/api/v1/statuses", "", &json!({"status": "look", "quoted_status_id": greeting}));
+        ann.follow_link("/@ben");
+        ann.wait_until("document.querySelector('main .quote .lines')?.matches(':dir(rtl)')");
+        ann.follow_link("/notifications");
+
         let picture =
             gaggle_testkit::http::uploads::upload(&ben, &gaggle_testkit::samples::media::jpeg((40, 30), 1, None));
         ben.call(

@@ -149,11 +149,18 @@ async fn posts_and_follows_have_the_audience_that_mastodon_gives_them() {
 
 fn a_quote_is_approved_and_revoked(Neighbours { ann, near, far, .. }: &Neighbours) {
     let note = near.note("bob", "quote me", json!({"interactionPolicy": {"canQuote": {"automaticApproval": PUBLIC}}}));
-    for (visibility, state) in [("private", "pending"), ("direct", "accepted")] {
-        let form = json!({"status": "@dot look", "visibility": visibility, "quoted_status_id": copy(ann, &note)["id"]});
-        let unasked = send(ann, "statuses", form);
-        assert_eq!(unasked["quote"]["state"], state);
-        assert!(text(&unasked["content"]).contains(&text(&note["id"])), "{unasked}");
+    let manual = near.note("bob", "ask me", json!({"interactionPolicy": {"canQuote": {"manualApproval": PUBLIC}}}));
+    for (quoted, state) in [(&note, "accepted"), (&manual, "unauthorized")] {
+        for visibility in ["private", "direct"] {
+            let id = &copy(ann, quoted)["id"];
+            let form = json!({"status": "@dot look", "visibility": visibility, "quoted_status_id": id});
+            let unasked = send(ann, "statuses", form);
+            assert_eq!(unasked["quote"]["state"], state);
+            assert!(text(&unasked["content"]).contains(&text(&quoted["id"])), "{unasked}");
+        }
+        // Mastodon would show a quote without a stamp as pending.
+        let sent = &far.take("Create")["object"];
+        assert!(sent["quote"].is_null() && text(&sent["content"]).contains(&text(&quoted["id"])), "{sent}");
     }
     // The first request that Bob gets is that of a post which he may read.
     let mention = format!("look, @{}", near.handle("bob"));

@@ -1,10 +1,9 @@
 //! Keeps a response within a frame, however long its posts and profiles are (P9).
 //!
 //! Timelines and streams end a page by its bytes. Other lists have a fixed number of items, so a few long posts from one
-//! server could make a user's notifications unreadable. Their longest items are shortened: a remote post loses its
+//! server could make a user's notifications unreadable. Their last long items are shortened: a remote post loses its
 //! HTML and shows its plain text, and a local one shows its marked start.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use gaggle_base::limits;
@@ -64,22 +63,24 @@ pub(crate) trait HasTexts {
     fn collect<'a>(&'a mut self, parts: &mut Vec<Part<'a>>);
 }
 
-/// The response with its longest remote parts and its last local ones shortened, until the others fit.
+/// The response with its last long parts shortened, until the others fit. Local texts have space of their own.
 pub(crate) fn fit<T: HasTexts>(mut response: T) -> T {
     let mut parts = Vec::new();
     response.collect(&mut parts);
     let sized = parts.into_iter().map(|part| (part.bytes(), part));
-    let (mut parts, local): (Vec<_>, Vec<_>) =
+    let (remote, local): (Vec<_>, Vec<_>) =
         sized.partition(|(_, part)| matches!(part, Part::Post(_) | Part::Profile(_)));
-    let mut left: usize = parts.iter().map(|(bytes, _)| bytes).sum();
-    parts.sort_by_key(|(bytes, _)| Reverse(*bytes));
-    for (bytes, mut part) in parts {
-        if left > limits::ANSWER_BYTES_MAX {
+
+    // A gateway reads more items than it shows, so the first ones stay whole. So does a part within its share.
+    let share = limits::ANSWER_BYTES_MAX / remote.len().max(1);
+    let mut left: usize = remote.iter().map(|(bytes, _)| bytes).sum();
+    for (bytes, mut part) in remote.into_iter().rev() {
+        if left > limits::ANSWER_BYTES_MAX && bytes > share {
             part.shorten();
             left -= bytes;
         }
     }
-    // A gateway reads more items than it shows, so the first ones stay whole.
+
     for (bytes, mut part) in local {
         left += bytes;
         if left > 2 * limits::ANSWER_BYTES_MAX {

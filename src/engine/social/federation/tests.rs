@@ -33,7 +33,7 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::export::ExportCursor;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{DirectoryOrder, ListPart, Query, Scope, Timeline};
-use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
+use gaggle_protocol::model::requests::response::{NotificationKind, PostView, QueryResponse};
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::users::admin::Role;
 
@@ -267,6 +267,39 @@ fn long_remote_posts_and_profiles_do_not_make_a_list_exceed_a_frame() {
     for query in [Query::notifications(40), Query::Profiles(all.iter().map(|name| Remote(name).handle()).collect())] {
         let bytes = tagged::encode(&host.response(ANN, query)).len();
         assert!((html.len()..limits::ANSWER_BYTES_MAX + 10_000).contains(&bytes), "{bytes}");
+    }
+}
+
+#[test]
+fn of_many_long_remote_mentions_the_newest_stay_whole() {
+    let mut host = site();
+    host.meet(EVE);
+    for number in 0..30 {
+        let path = format!("{number:02}");
+        let length = if number < 2 { 10 } else { 16_000 + number };
+        let draft = RemoteDraft { mentions: vec![user(ANN)], ..EVE.note(&path, "long") };
+        host.store_with(EVE, draft, &EVE.content(&path, &"語".repeat(length)));
+    }
+    let QueryResponse::Notifications { found, .. } = host.response(ANN, Query::notifications(40)) else { panic!() };
+    let is_whole = |post: &Option<PostView>| !post.as_ref().unwrap().details.remote().unwrap().html.is_empty();
+    let whole = Vec::from_iter(found.iter().map(|one| is_whole(&one.post)));
+    assert_eq!(whole, [vec![true; 21], vec![false; 7], vec![true; 2]].concat());
+}
+
+#[test]
+fn a_remote_post_is_edited_at_the_date_that_its_server_states() {
+    let mut host = site();
+    host.meet(EVE);
+    let published = Wall(NOW - DAY);
+    for (path, updated, edited) in [("1", NOW - DAY / 2, Some(Wall(NOW - DAY / 2))), ("2", published.0, None)] {
+        let mut draft = EVE.note(path, "found late");
+        draft.post.updated = Some(Wall(updated));
+        let content = RemoteContent { published: Some(published), ..EVE.content(path, "found late") };
+        let post = host.store_with(EVE, draft, &content);
+        let response =
+            host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(EVE.id(), post)));
+        let Ok(QueryResponse::Posts { posts, .. }) = response else { panic!("{response:?}") };
+        assert_eq!(posts[0].edited_at(), edited);
     }
 }
 

@@ -58,6 +58,7 @@ pub(crate) fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId
 
 /// What a viewer gets of a federated post. If a part is missing, the HTML is empty, and clients show the plain text.
 pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote, .. }: &Federated) -> FederatedView {
+    let updated = remote.as_ref().and_then(|remote| remote.updated);
     let remote = remote.as_ref().map(|remote| assemble::<RemoteContent>(rows, post.author, &remote.body));
     let remote = remote.map(Option::unwrap_or_default);
     let uri = match &remote {
@@ -65,7 +66,7 @@ pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote,
         None => post_uri(&site_url(rows).unwrap_or_default(), post),
     };
     let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
-    FederatedView { uri, mentions, remote, pending_quote: None, revoked_quote: None }
+    FederatedView { uri, mentions, remote, updated, ..FederatedView::default() }
 }
 
 /// What a stored post has if other servers know it.

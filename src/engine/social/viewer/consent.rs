@@ -9,7 +9,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, Stamps};
-use gaggle_protocol::model::posts::post::{Audience, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::PostView;
@@ -60,27 +60,51 @@ pub(super) fn quote_policy(rows: &dyn Rows, post: &PostId) -> Option<QuotePolicy
     )
 }
 
-/// Whether a quote of a remote post needs a stamp, and has none. Admission has checked the quotes of local posts.
-pub(super) fn is_pending(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> bool {
+/// Where a quote stands with the quoted author.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Consent {
+    Given,
+    /// The author has got a request, and has not approved it yet.
+    Pending,
+    /// The author was not asked, but has a policy that approves it.
+    Presumed,
+    /// The author was not asked, and approves quotes only by hand.
+    Missing,
+}
+
+/// The consent to a quote. Admission has checked the quotes of local posts.
+pub(super) fn of_quote(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> Consent {
     if quote.details.user == quoted.author || !names::is_remote(rows, quoted.author) {
-        return false;
+        return Consent::Given;
     }
+    let stamps = remote::value(rows, quoted.author, Collection::Stamps, &RecordKey::Post(quote.post_id()));
+    if stamps.get::<Stamps>().is_some_and(|stamps| stamps.quote.is_some()) {
+        return Consent::Given;
+    }
+
     let rule = rule(rows, quoted, Interaction::Quote);
-    let is_read_elsewhere = |audience: &Audience| {
-        audience.visibility == Visibility::Private || audience.named().any(|user| names::is_remote(rows, user))
-    };
-    let needs_stamp = match quote.details.remote() {
+    if let Some(content) = quote.details.remote() {
         // Between two servers without FEP-044f, no stamp will ever come.
-        Some(content) => content.asks_consent.is_some_and(|asks| asks || rule.is_some()),
-        // The request for a stamp shows the quote, so it goes only to an author who may read that. It may never be sent.
-        None if quote.details.audience.as_ref().is_some_and(is_read_elsewhere) => rule.is_some(),
-        None => rule.is_some_and(|rule| {
-            !rule.manual.is_empty() && !includes(rows, &rule.automatic, quoted.author, quote.details.user)
-        }),
-    };
-    let stamps =
-        || remote::value(rows, quoted.author, Collection::Stamps, &RecordKey::Post(quote.post_id())).get::<Stamps>();
-    needs_stamp && stamps().is_none_or(|stamps| stamps.quote.is_none())
+        let needs_stamp = content.asks_consent.is_some_and(|asks| asks || rule.is_some());
+        return if needs_stamp { Consent::Pending } else { Consent::Given };
+    }
+    let Some(rule) = rule else { return Consent::Given };
+    let is_automatic = rule.manual.is_empty() || includes(rows, &rule.automatic, quoted.author, quote.details.user);
+    match (could_read(rows, quoted.author, quote), is_automatic) {
+        (true, true) => Consent::Given,
+        (true, false) => Consent::Pending,
+        (false, true) => Consent::Presumed,
+        (false, false) => Consent::Missing,
+    }
+}
+
+/// Whether a post was meant for an account when it was written. A request shows the quote, so no other account gets one.
+fn could_read(rows: &dyn Rows, user: UserId, post: &PostView) -> bool {
+    let Some(audience) = &post.details.audience else { return true };
+    let followed_since = Follows::new(View::of_all(rows)).since(user, post.details.user);
+    audience.named().any(|named| named == user)
+        || (audience.visibility == Visibility::Private
+            && followed_since.is_some_and(|since| since.hlc < post.details.created))
 }
 
 /// The quote that a remote account has approved with this stamp.

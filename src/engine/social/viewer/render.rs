@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
+use super::consent::{self, Consent};
 use super::rendered::Rendered;
-use super::{consent, embeds, mutes};
+use super::{embeds, mutes};
 use crate::replica::keys::Timestamp;
 use crate::replica::meta;
 use crate::replica::payload::{Carriers, Cause};
-use crate::replica::rows;
+use crate::replica::rows::{self, Rows};
 use crate::social::blocks;
 use crate::social::counts::{Counter, PostCounts};
 use crate::social::moderation::Hidden;
@@ -256,13 +257,8 @@ impl<'a> Renderer<'a> {
                 own.revoked_quote = quoted.map(|quoted| remote::view(view.rows, &id, &quoted).uri);
             }
             let quoted = self.uncounted(&view.post(&id).filter(|_| !is_revoked)?)?;
-            if post.details.federated.is_some() && consent::is_pending(view.rows, &post, &id) {
-                // Released clients cannot decode a further state.
-                post.details.quote.as_mut()?.state = QuoteState::Unauthorized;
-                post.details.federated.as_mut()?.pending_quote = Some(quoted.0.details.federated?.uri);
-                return None;
-            }
-            Some(Box::new(self.with_quotes(quoted, depth - 1)))
+            let is_shown = add_consent(view.rows, &mut post, &quoted.0);
+            is_shown.then(|| Box::new(self.with_quotes(quoted, depth - 1)))
         });
         let parent_audience = self.add_counts_and_parent(&mut post);
         Rendered { post, parent_audience, quoted }
@@ -322,4 +318,26 @@ impl<'a> Renderer<'a> {
             reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))
         }
     }
+}
+
+/// Notes in a post what the quoted author has said to it, and returns whether the quoted post is shown.
+fn add_consent(rows: &dyn Rows, post: &mut PostView, quoted: &PostView) -> bool {
+    if post.details.federated.is_none() {
+        return true;
+    }
+    let consent = consent::of_quote(rows, post, &quoted.post_id());
+
+    if let Some((own, quoted)) = post.details.federated.as_mut().zip(quoted.details.federated.as_ref()) {
+        match consent {
+            Consent::Given => {}
+            Consent::Pending => own.pending_quote = Some(quoted.uri.clone()),
+            Consent::Presumed | Consent::Missing => own.unasked_quote = Some(quoted.uri.clone()),
+        }
+    }
+    let is_shown = matches!(consent, Consent::Given | Consent::Presumed);
+    if !is_shown {
+        // Released clients cannot decode a further state.
+        post.details.quote = Some(Quote::from_parts(QuoteState::Unauthorized));
+    }
+    is_shown
 }

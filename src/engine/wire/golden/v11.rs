@@ -124,8 +124,7 @@ fn posts() -> Vec<Sample> {
         uri: "u".into(),
         mentions: vec![(user(), "ann".into())],
         remote: Some(content),
-        pending_quote: None,
-        revoked_quote: None,
+        ..FederatedView::default()
     };
     vec![
         value(

@@ -209,7 +209,9 @@ impl PostView {
 
     /// When it was last edited.
     pub fn edited_at(&self) -> Option<Wall> {
-        self.details.dates.as_ref().and_then(|dates| dates.edited).or(self.details.edited.map(Hlc::wall))
+        let stated = self.details.federated.as_ref().and_then(|federated| federated.stated_edit());
+        let corrected = self.details.dates.as_ref().and_then(|dates| dates.edited);
+        stated.or(corrected).or(self.details.edited.map(Hlc::wall))
     }
 
     /// When it entered the timeline: the date of the post, or of its boost or bookmark.

@@ -3,7 +3,7 @@
 import { html } from "../vendor/preact-htm.js";
 import { plain } from "../content.js";
 import { isRemote } from "../lib/federation.js";
-import { t } from "../lib/i18n.js";
+import { directionOf, t } from "../lib/i18n.js";
 import { Avatar, richNameOf } from "../people.js";
 import { withEmoji } from "./emoji.js";
 import { Thumbnails, attachmentSummary } from "./gallery.js";
@@ -30,9 +30,10 @@ export const ownContent = ({ content, account, quote }) =>
 export function Quote({ quote: { state, quoted_status: status } }) {
   if (state !== "accepted" || !status) return html`<p class="embed missing">${MISSING[state] ?? t("The quoted post is not available.")}</p>`;
   const { account, id } = status;
+  const excerpt = status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status);
   return html`<a class="embed quote" href="/@${account.acct}/${id}">
     <span class="by"><${Avatar} of=${account} size=${20} /> <b class="name">${richNameOf(account)}</b> <span class="acct">@${account.acct}</span></span>
-    <span class="lines" dir="auto">${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</span>
+    <span class="lines" dir=${directionOf(excerpt)}>${withEmoji(excerpt, status.emojis)}</span>
     ${!status.spoiler_text && html`<${Thumbnails} status=${status} />`}
   </a>`;
 }

@@ -69,7 +69,7 @@ fn post() -> PostId {
 fn history(host: &Host) -> Vec<String> {
     let view = host.view(ANN, &post()).unwrap();
     let all = host.sees(ANN, Timeline::Versions(post()));
-    assert_eq!((Some(&view.text), view.edited_at().is_some()), (all.last(), all.len() > 1));
+    assert_eq!((Some(&view.text), view.details.edited.is_some()), (all.last(), all.len() > 1));
     all
 }
 
@@ -130,8 +130,10 @@ fn a_post_that_arrives_edited_is_one_version_and_one_event() {
     for version in [create("a").dated(1), update(1, "a").dated(1), update(1, "a").with_poll("yes")] {
         let mut host = upgraded(connected_at_13());
         let since = host.store_state().vector;
+        let updated = version.draft.post.updated;
         version.arrive(&mut host);
         assert_eq!(history(&host), ["a"]);
+        assert_eq!(host.view(ANN, &post()).unwrap().edited_at(), updated);
         let events = host.events(ANN, Scope::All, StreamKind::By(EVE.handle()), &since);
         assert!(matches!(events[..], [StreamEvent::Post(_)]), "{events:?}");
     }
