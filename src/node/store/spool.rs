@@ -9,8 +9,9 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use flate2::Compression;
 use flate2::bufread::{DeflateDecoder, DeflateEncoder};
@@ -26,14 +27,26 @@ use gaggle_base::limits;
 const IN_MEMORY_MAX: usize = 4;
 /// The scratch file is given up when less is free, which is shortly before uploads would fail.
 const FREE_BYTES_MIN: u64 = limits::FILES_DISK_RESERVE + (8 << 20);
+/// It is kept while the destination takes a chunk within this time, because each chunk frees its space. The space may also
+/// be short only because the destination is on the same disk.
+const STALLED_AFTER: Duration = Duration::from_secs(10);
 
 /// Runs `read` on another thread, and passes each of its writes to `deliver`. If either fails, both end.
 pub(super) fn run<T: Send, E: Send + From<io::Error>>(
     lease: Lease,
     read: impl FnOnce(&mut dyn Write) -> Result<T, E> + Send,
-    mut deliver: impl FnMut(&[u8]) -> Result<(), E>,
+    deliver: impl FnMut(&[u8]) -> Result<(), E>,
 ) -> Result<T, E> {
     let scratch = lease.folder().and_then(Scratch::create);
+    run_with(scratch, lease, read, deliver)
+}
+
+fn run_with<T: Send, E: Send + From<io::Error>>(
+    scratch: Option<Scratch>,
+    lease: Lease,
+    read: impl FnOnce(&mut dyn Write) -> Result<T, E> + Send,
+    mut deliver: impl FnMut(&[u8]) -> Result<(), E>,
+) -> Result<T, E> {
     let spool = &Spool { queue: Mutex::default(), changed: Condvar::new(), scratch };
     std::thread::scope(|scope| {
         let _closing = Closing(spool);
@@ -76,17 +89,21 @@ impl Spool {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Fails if the destination has failed, or the site needs the space of the scratch file.
+    /// Fails if the destination has failed, or has stalled while the site needs the space of the scratch file.
     fn wait_until(&self, is_ready: impl Fn(&Queue) -> io::Result<bool>) -> io::Result<()> {
         let mut queue = self.lock();
+        let mut stalled = Duration::ZERO;
         while !queue.is_closed {
-            if queue.scratch_bytes > 0 && self.scratch.as_ref().is_some_and(Scratch::is_in_the_way) {
+            if queue.scratch_bytes > 0 && self.scratch.as_ref().is_some_and(|scratch| scratch.must_go(stalled)) {
                 return Err(short_of_space());
             }
             if is_ready(&queue)? {
                 return Ok(());
             }
-            queue = self.changed.wait_timeout(queue, LEASE_POLL).unwrap_or_else(PoisonError::into_inner).0;
+
+            let (locked, wait) = self.changed.wait_timeout(queue, LEASE_POLL).unwrap_or_else(PoisonError::into_inner);
+            queue = locked;
+            stalled = if wait.timed_out() { stalled + LEASE_POLL } else { Duration::ZERO };
         }
         Err(ErrorKind::BrokenPipe.into())
     }
@@ -168,9 +185,12 @@ fn read_all(mut input: impl Read) -> io::Result<Vec<u8>> {
 /// A file without a name, so a killed backup leaves nothing behind.
 struct Scratch {
     file: File,
-    folder: PathBuf,
+    /// Measures the free space of its disk.
+    free_bytes: Box<dyn Fn() -> u64 + Sync>,
     /// The free space that it does not touch.
     reserve: u64,
+    /// See [`STALLED_AFTER`].
+    patience: Duration,
 }
 
 impl Scratch {
@@ -179,20 +199,21 @@ impl Scratch {
         // It must not be what raises the alarm about low space.
         let alarm = Some(limits::disk_low_bytes(size)).filter(|low| free > *low);
         let reserve = FREE_BYTES_MIN.max(alarm.unwrap_or(0));
-        Some(Self { file: tempfile::tempfile_in(folder).ok()?, folder: folder.to_owned(), reserve })
-    }
 
-    fn free_bytes(&self) -> u64 {
-        disk_bytes(&self.folder).map_or(0, |(free, _)| free)
+        let file = tempfile::tempfile_in(folder).ok()?;
+        let folder = folder.to_owned();
+        let free_bytes = Box::new(move || disk_bytes(&folder).map_or(0, |(free, _)| free));
+        Some(Self { file, free_bytes, reserve, patience: STALLED_AFTER })
     }
 
     /// It takes up to two thirds of the space above the reserve. The rest is for what users write meanwhile.
     fn has_space(&self, used: u64, more: u64) -> bool {
-        self.free_bytes() > self.reserve + more + used / 2
+        (self.free_bytes)() > self.reserve + more + used / 2
     }
 
-    fn is_in_the_way(&self) -> bool {
-        self.free_bytes() < FREE_BYTES_MIN
+    /// Whether it is given up, if the destination has taken nothing for so long.
+    fn must_go(&self, stalled: Duration) -> bool {
+        stalled >= self.patience && (self.free_bytes)() < FREE_BYTES_MIN
     }
 
     /// Reads the oldest chunk, and frees its space. The destination may be on the same disk.
@@ -202,5 +223,49 @@ impl Scratch {
         // A file system without holes frees it at the end.
         let _ = fallocate(&self.file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, 0, range.end);
         Ok(bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::sync::{Arc, mpsc};
+
+    use super::*;
+
+    /// Spools 100 chunks. Once all are read, the disk is short of space and the destination pauses. Returns how many arrive.
+    fn spool(patience: Duration) -> io::Result<usize> {
+        let is_short = Arc::new(AtomicBool::new(false));
+        let (measured, measurements) = mpsc::sync_channel(0);
+        let shared = Arc::clone(&is_short);
+        let free_bytes = Box::new(move || {
+            let _ = measured.try_send(());
+            if shared.load(Ordering::SeqCst) { 0 } else { u64::MAX }
+        });
+        let scratch = Scratch { file: tempfile::tempfile()?, free_bytes, reserve: 0, patience };
+
+        let (running, ended) = mpsc::channel::<()>();
+        let read = |out: &mut dyn Write| {
+            let _running = running;
+            (0..100).try_for_each(|byte| out.write_all(&[byte; 1_000]))
+        };
+        let mut delivered = 0;
+        let deliver = |_: &[u8]| {
+            if delivered == 0 {
+                ended.recv().unwrap_err();
+                is_short.store(true, Ordering::SeqCst);
+                // It stalls for as long as the reader still looks at the disk.
+                while measurements.recv_timeout(50 * LEASE_POLL).is_ok() {}
+            }
+            delivered += 1;
+            Ok(())
+        };
+        run_with(Some(scratch), Lease::default(), read, deliver).map(|()| delivered)
+    }
+
+    #[test]
+    fn a_lack_of_space_ends_a_spool_only_if_its_destination_has_stalled() {
+        assert_eq!(spool(STALLED_AFTER).unwrap(), 100);
+        assert_eq!(spool(Duration::ZERO).unwrap_err().kind(), ErrorKind::StorageFull);
     }
 }
