@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -119,10 +119,10 @@ impl Certificate {
         format!("install a valid certificate as {}, and its key, readable by the gateway", self.cert.display())
     }
 
-    /// When the certificate's file was last written.
+    /// The files of the certificate and of its key.
     #[doc(hidden)]
-    pub fn modified(&self) -> Option<SystemTime> {
-        self.cert.metadata().and_then(|file| file.modified()).ok()
+    pub fn paths(&self) -> [&Path; 2] {
+        [&self.cert, &self.key]
     }
 
     /// Describes why browsers cannot connect, or soon will not, to gateways run by the Unix user with this id. `now` is in

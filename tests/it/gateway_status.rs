@@ -1,6 +1,8 @@
 //! Any host's `status` says whether each gateway really serves.
 
+use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener};
+use std::time::SystemTime;
 
 use gaggle_client::Identity;
 use rustix::process::Signal;
@@ -58,4 +60,25 @@ async fn another_host_shows_why_a_gateway_does_not_serve() {
     site.wait("A1", "a silent host", |status| states(status) == ["ready", "down", "down"]).await;
     eventually("no peers", async || peers(503).await).await;
     assert_eq!(probe("/readyz"), 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_certificate_with_the_modification_time_of_the_last_one_is_loaded() {
+    let mut site = Site::new(&[("A1", Some(Ipv4Addr::LOCALHOST))], "cert = \"live/c.pem\"\nkey = \"live/c.key\"");
+    let install = |site: &Site, version: &str| {
+        let folder = site.path("a").join(version);
+        std::fs::create_dir(&folder).unwrap();
+        let root = self_signed(&folder, NAME);
+        for file in ["c.pem", "c.key"] {
+            File::open(folder.join(file)).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        }
+        std::os::unix::fs::symlink(version, site.path("a/next")).unwrap();
+        std::fs::rename(site.path("a/next"), site.path("a/live")).unwrap();
+        root
+    };
+    let first = install(&site, "first");
+    site.start(&["A1"]).await;
+    eventually("the first certificate", async || get_tls(site.gateway("A1"), NAME, &first, "/readyz")).await;
+    let second = install(&site, "second");
+    eventually("the second certificate", async || get_tls(site.gateway("A1"), NAME, &second, "/readyz")).await;
 }

@@ -10,8 +10,9 @@ use tokio::time::Instant;
 const UNSETTLED: Duration = Duration::from_secs(2);
 
 /// What some files were like at the last check.
-#[derive(Default)]
-pub(super) struct FileTimes {
+#[derive(Debug, Default)]
+#[doc(hidden)]
+pub struct FileTimes {
     /// The inode of each, and when that last changed.
     seen: Vec<Option<(u64, i64, i64)>>,
     changed_at: Option<Instant>,
@@ -19,7 +20,7 @@ pub(super) struct FileTimes {
 
 impl FileTimes {
     /// Whether the files must be read again.
-    pub(super) fn may_have_changed(&mut self, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> bool {
+    pub fn may_have_changed(&mut self, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> bool {
         let state = |path| std::fs::metadata(path).ok().map(|file| (file.ino(), file.ctime(), file.ctime_nsec()));
         let now = Vec::from_iter(paths.into_iter().map(state));
         if now != self.seen {

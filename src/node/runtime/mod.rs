@@ -61,6 +61,8 @@ pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backu
 #[doc(hidden)]
 pub use backup_stream::{RowsBackup, RowsSource};
 #[doc(hidden)]
+pub use file_times::FileTimes;
+#[doc(hidden)]
 pub use missing_data::{FIRST_INVITE, relations, restore_draft};
 #[doc(hidden)]
 pub use notes::measured_time;
