@@ -36,6 +36,7 @@ const MACHINE_KEYS: [&str; 4] = ["this_host", "data", "certs", "host"];
 const SITE_KEYS: [&str; 5] = ["url", "cert", "key", "behind_proxy", "floating_address"];
 /// The setting with the URL of the media bucket.
 const MEDIA_BUCKET: &str = "media.s3";
+const MEDIA_CREDENTIALS: &str = "media.s3_credentials";
 /// The notice that the operator sees after a practice restore.
 const DRILL_NOTICE: &str =
     "this is a practice restore: it sends no e-mail, push messages or alerts, does not federate, and makes no backups";
@@ -150,6 +151,7 @@ impl NewMachine {
         if let Some(url) = set_media_bucket(&fetched.inventory, &place, &prefix)? {
             warnings.push(format!("{MEDIA_BUCKET} is now {url}; the old cluster's files stay until you delete them"));
         }
+        set_media_credentials(&fetched.inventory, &place, &secrets)?;
         if is_new_site {
             // The rows have the old command, which names the old servers.
             set(&place, &[("failover.command", command.as_deref())])?;
@@ -241,6 +243,18 @@ fn set_media_bucket(inventory: &Inventory, place: &HostPlace, prefix: &str) -> R
     Ok(Some(url))
 }
 
+/// Sets the credentials that the backed-up host used for its media bucket, unless the rows or its own file have them.
+/// A host uses what was set offline before it has written that to its store.
+fn set_media_credentials(inventory: &Inventory, place: &HostPlace, secrets: &Secrets<'_>) -> Result<(), Error> {
+    let Some(used) = inventory.files.get(MEDIA_CREDENTIALS) else { return Ok(()) };
+    let copy = Location::of(&place.topology, &place.base).read();
+    let stored = copy.settings.get(MEDIA_CREDENTIALS).and_then(|setting| setting.value.as_ref());
+    if stored == Some(used) || secrets.iter().any(|(path, _)| path.ends_with(MEDIA_CREDENTIALS)) {
+        return Ok(());
+    }
+    set(place, &[(MEDIA_CREDENTIALS, Some(used))])
+}
+
 /// Overrides settings of the restored rows.
 fn set(place: &HostPlace, values: &[(&str, Option<&str>)]) -> Result<(), Error> {
     let location = Location::of(&place.topology, &place.base);
@@ -250,7 +264,7 @@ fn set(place: &HostPlace, values: &[(&str, Option<&str>)]) -> Result<(), Error> 
 /// The restored host's media storage: its disk, or a prefix below the bucket that the backed-up host had.
 fn storage(inventory: &Inventory, place: &HostPlace, prefix: &str, scratch: &Path) -> Result<Storage, Error> {
     let path = std::path::absolute(scratch.join("credentials")).map_err(|error| file_error(scratch, &error))?;
-    let credentials = inventory.files.get("media.s3_credentials").map(|text| write_secret(&path, text)).transpose()?;
+    let credentials = inventory.files.get(MEDIA_CREDENTIALS).map(|text| write_secret(&path, text)).transpose()?;
     let url = inventory.media_bucket.as_deref().map(|url| below(url, prefix));
     let target = url.and_then(|url| BackupTarget::parse(&url, credentials.map(|()| path)));
     let bucket = if let Some(BackupTarget::Bucket(bucket)) = &target { Some(bucket) } else { None };

@@ -8,9 +8,11 @@ use age::secrecy::ExposeSecret;
 use data_encoding::HEXLOWER;
 use object_store::ObjectStoreExt;
 use serde_json::{Value, json};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::{Machine, assert_fails};
+use gaggle_testkit::http::s3;
 use gaggle_testkit::http::uploads::{download, upload};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::Ended;
@@ -390,6 +392,32 @@ async fn a_drill_sends_no_mail_and_leaves_no_backup_for_a_real_restore_to_choose
     real.restore(&ports, &from).await.json();
     let _up = real.up();
     assert!(has_mail());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_from_before_a_bucket_was_published_restores_its_credentials() {
+    let ports = Ports::reserve();
+    let [a, drill] = [1, 1].map(Machine::new);
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/bucket", listener.local_addr().unwrap());
+    let mut server = JoinSet::new();
+    server.spawn(axum::serve(listener, s3::bucket(0)).into_future());
+    let to = a.home.path().join("to");
+    a.found_with(&ports, &format!("[backup]\nto = '{}'", to.display())).await;
+    let up = a.up();
+    a.wait_for("events", "saved and verified").await;
+    drop(up);
+
+    // Only a running host writes such settings to its store.
+    fs::write(a.home.path().join("key"), "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=right").unwrap();
+    let set = a.gaggle(&format!("config set media.s3 {url} media.s3_credentials key --offline")).await;
+    assert_eq!(set.status, Some(0), "{set:?}");
+    a.gaggle("backup now").await.json();
+
+    let gateway = format!("127.0.0.1:{}", ports.get(8));
+    drill.restore(&ports, &format!("{} --drill --url http://{gateway}", to.display())).await.json();
+    let _up = drill.up();
+    upload(&App::register(vec![gateway], "ann"), &samples::photo());
 }
 
 #[tokio::test(flavor = "multi_thread")]
