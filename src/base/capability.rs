@@ -108,7 +108,9 @@ pub const REMOTE_AUDIENCES: u16 = limits::VERSION_16;
 pub const POST_APPS: u16 = limits::VERSION_16;
 /// A page of posts comes with its accounts, and the primary applies an author's preferences to a new post.
 pub const ONE_CALL: u16 = limits::VERSION_16;
-/// A relay may learn from heartbeats what another host has got from a third.
+/// A relay can decode the offer to omit some of its reports.
 pub const QUIET_STREAMS: u16 = limits::VERSION_16;
 /// An entry may be large: a long post, alt text, profile field or document of the site.
 pub const LONG_TEXTS: u16 = limits::VERSION_16;
+/// The write of a late request takes effect at the time of its arrival, whatever its place in the log.
+pub const LATE_ACTS: u16 = limits::VERSION_17;

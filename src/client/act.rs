@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::act_attempts::Timing;
+use crate::act_attempts::{Attempts, Timing};
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
@@ -151,9 +151,10 @@ impl AppRequest {
         }
     }
 
-    /// The timing of its next write. A request that has written already must not stop halfway.
-    pub(crate) fn timing(&self) -> Timing {
-        if self.has_written.load(Ordering::Relaxed) { Timing::Independent } else { self.timing }
+    /// The state of its next write before the first attempt.
+    pub(crate) fn attempts(&self) -> Attempts {
+        let has_written = self.has_written.load(Ordering::Relaxed);
+        if has_written { Attempts::of_further_write(self.timing) } else { Attempts::new(self.timing) }
     }
 
     pub(crate) fn on_written(&self, write: &Accepted) {

@@ -10,6 +10,9 @@
 //! | was read late, and its app waits | the host catches up | it fails if a later act conflicts |
 //! | was abandoned | the host catches up | it is dropped |
 //!
+//! The host may fail to catch up. So in the last two cases the write takes effect at the time when its user acted, and loses
+//! to whatever later act a merge brings.
+//!
 //! [`Attempts`] makes these decisions without I/O, for the gateway and for the simulator.
 
 use std::time::Duration;
@@ -37,6 +40,8 @@ pub enum Timing {
 #[derive(Debug, Clone, Copy)]
 pub struct Attempts {
     timing: Timing,
+    /// The timing of the request's first write.
+    first_timing: Timing,
     attempt: Attempt,
     /// Whether a later act on the same thing rejects the next attempt.
     is_conditional: bool,
@@ -48,7 +53,13 @@ impl Attempts {
     /// The state before the first attempt.
     pub fn new(timing: Timing) -> Self {
         let is_conditional = timing != Timing::Independent;
-        Self { timing, attempt: Attempt::First, is_conditional, tolerance: limits::ACT_DISPLACEMENT_MAX }
+        let tolerance = limits::ACT_DISPLACEMENT_MAX;
+        Self { timing, first_timing: timing, attempt: Attempt::First, is_conditional, tolerance }
+    }
+
+    /// The same for a further write of a request, which must not stop halfway.
+    pub(crate) fn of_further_write(first_timing: Timing) -> Self {
+        Self { first_timing, ..Self::new(Timing::Independent) }
     }
 
     /// How long a request of this age waits for its host to receive the acts of other hosts. Links recover from a short
@@ -65,10 +76,15 @@ impl Attempts {
 
     /// The terms of the next attempt of a request of this age.
     pub fn terms(&self, now: Wall, age: Duration, is_waiting: impl FnOnce() -> bool) -> ActTerms {
-        let attempt = if is_waiting() { self.attempt } else { Attempt::Recovery };
+        let is_waiting = is_waiting();
+        let is_late = self.first_timing == Timing::Late || (self.first_timing == Timing::Prompt && !is_waiting);
+        let acted_at = Wall(now.0.saturating_sub(micros(age)));
+
+        let attempt = if is_waiting { self.attempt } else { Attempt::Recovery };
         let mut terms = ActTerms::new(Some(Wall(now.0.saturating_add(micros(self.tolerance)))), attempt);
         terms.sent_at = Some(now);
-        terms.acted_at = self.is_conditional.then(|| Wall(now.0.saturating_sub(micros(age))));
+        terms.acted_at = self.is_conditional.then_some(acted_at);
+        terms.effect_at = is_late.then_some(acted_at);
         terms
     }
 

@@ -1,9 +1,9 @@
-//! Sends an app's write as its [`Attempts`] decide, and waits for the host to catch up where they ask for that.
+//! Sends an app's write as its [`Attempts`](crate::Attempts) decide, and waits for the host to catch up where they ask for that.
 
 use tokio::time::{Instant, timeout};
 
 use crate::act::AppRequest;
-use crate::act_attempts::{Attempts, REPORT_WAIT};
+use crate::act_attempts::REPORT_WAIT;
 use crate::barrier::Barrier;
 use crate::error::ClientError;
 use crate::handle::Client;
@@ -18,18 +18,19 @@ impl Client {
         body: RequestBody,
         deadline: Instant,
     ) -> Result<Response, ClientError> {
-        let mut attempts = Attempts::new(act.timing());
+        let mut attempts = act.attempts();
         let is_waiting = || act.sender.is_waiting();
         let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
         if !wait.is_zero() {
             let barrier = Barrier::HERE.after(REPORT_WAIT).for_request_of(act.acted_at.elapsed());
-            // If a host is missing, the primary decides by the entries that it has.
+            // If a host is missing, the merge decides in the same way, but the app is not told of the conflict.
             let _ = timeout(wait, Box::pin(self.wait_at(barrier))).await;
         }
         loop {
             let sent = Instant::now();
             let mut terms = attempts.terms(self.time(), act.acted_at.elapsed(), is_waiting);
             terms.acted_at = terms.acted_at.map(|at| at.max(act.previous));
+            terms.effect_at = terms.effect_at.map(|at| at.max(act.previous));
             terms.follows = act.follows;
             terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
             terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);

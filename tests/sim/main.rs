@@ -142,6 +142,7 @@ fn each_mutant_for_apps_breaks_the_rule_that_its_mechanism_serves() {
     for (bug, rule) in [
         (AppBug::NoLease, "the last acknowledged act has lost"),
         (AppBug::NoQueue, "the last acknowledged act has lost"),
+        (AppBug::LateWins, "the last acknowledged act has lost"),
         (AppBug::SkipsRepeats, "the last acknowledged act has lost"),
         (AppBug::IgnoresKeys, "exists more than once"),
         (AppBug::NoCheckpoint, "has missed the notification"),

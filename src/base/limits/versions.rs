@@ -24,3 +24,5 @@ pub const VERSION_14: u16 = 14;
 pub const VERSION_15: u16 = 15;
 /// The wire and cluster version that adds forwarded activities and long posts.
 pub const VERSION_16: u16 = 16;
+/// The wire and cluster version that lets a late act take effect at the time of its arrival.
+pub const VERSION_17: u16 = 17;

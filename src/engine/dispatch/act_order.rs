@@ -1,6 +1,6 @@
 //! Keeps an app's late write from overtaking what its user did afterwards.
 //!
-//! The latest timestamp wins a merge, so a write that was stamped at its commit would win by being slow. Three rules prevent
+//! The latest timestamp wins a merge, so a write that was stamped at its commit would win by being slow. Four rules prevent
 //! that, and none of them rejects a write for waiting on a disk:
 //!
 //! 1. A write is [stamped](stamps) with the time at which it was sent. It then loses to later acts that this host lacks.
@@ -8,16 +8,24 @@
 //!    the same thing, the write is [`Reason::Overtaken`].
 //! 3. Otherwise such an act may still exist at another host. A write that is displaced beyond its `not_after` therefore
 //!    returns to its gateway with [`Reason::LeaseExpired`]. Only the gateway knows whether the app still waits.
+//! 4. If the request was late, its host may have been away and may lack such an act for any length of time. So the effect of
+//!    the write is [placed](place) at the request's arrival, although its entry follows all others in the log.
 
-use crate::social::context::Context;
-use crate::social::dates;
-use crate::social::tables::{posts, records};
+use crate::replica::keys::Timestamp;
+use crate::social::context::{Context, Source};
+use crate::social::posts::backdate::NextEntry;
+use crate::social::tables::{backdated, calendar, posts, records};
+use crate::social::{dated, dates};
+use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
-use gaggle_base::id::{UserId, VersionVector};
+use gaggle_base::id::{Origin, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
+
+/// The timestamps that are tried for the effect of a late act.
+const PLACES_MAX: usize = 256;
 
 /// The time with which each write of a commit at `wall` is stamped, given the terms of those that gateways have sent.
 ///
@@ -60,23 +68,65 @@ pub(super) fn check(
     if is_displaced { Err(Reason::LeaseExpired.into()) } else { Ok(()) }
 }
 
+/// The earlier timestamp at which a late act of `owner` takes effect, if that of its entry is too late.
+///
+/// It follows the writes on the same thing that this host holds: [`check`] has found that it undoes no later one.
+pub(super) fn place(
+    cx: Context<'_>,
+    terms: &ActTerms,
+    owner: UserId,
+    entry: NextEntry,
+    payload: &Payload,
+) -> Option<Hlc> {
+    let effect_at = terms.effect_at?;
+    if cx.version < capability::LATE_ACTS || cx.rules.source != Source::Door || !can_undo(payload) {
+        return None;
+    }
+    // While timestamps are far ahead of the clock, the time of arrival would precede much that has happened before it.
+    let calendar = calendar::load(cx.rows);
+    if calendar.date(entry.hlc).0.saturating_sub(cx.wall.0) > micros(limits::ACT_BACKDATING_MAX) {
+        return None;
+    }
+
+    let arrival = calendar.floor(effect_at);
+    let last = dated::predecessors(cx.rows, owner, payload).into_iter().map(|at| at.hlc).fold(arrival, Hlc::max);
+    // A timestamp in this host's lane may belong to another of its entries.
+    let is_free = |hlc: &Hlc| {
+        hlc.0 % u64::from(Origin::LANES) != u64::from(entry.origin.lane())
+            && !backdated::contains(cx.rows, Timestamp { hlc: *hlc, origin: entry.origin })
+    };
+    let free = (last.0.saturating_add(1)..entry.hlc.0).take(PLACES_MAX).map(Hlc).find(is_free)?;
+    (free.wall() < entry.hlc.wall()).then_some(free)
+}
+
+/// Whether a write replaces others by its timestamp. The writes of a scheduled post have an order of their own.
+fn can_undo(payload: &Payload) -> bool {
+    if let Payload::Record(record) = payload {
+        return !record.collection.is_scheduled();
+    }
+    matches!(payload, Payload::Revision(revision) if !revision.change.is_delete())
+}
+
 /// Whether a payload would undo a write that was made after its own act. New posts and deletes undo nothing.
 fn is_overtaken(cx: Context<'_>, terms: &ActTerms, owner: UserId, payload: &Payload) -> bool {
     let Some(acted_at) = terms.acted_at else { return false };
     let earlier: VersionVector = terms.follows.iter().map(|acts| (acts.upto.origin, acts.upto.seq)).collect();
     let from = terms.follows.map_or(Hlc::ZERO, |acts| acts.from);
+    let is_before_them = |at: Timestamp| at.hlc < from && !backdated::contains(cx.rows, at);
     let is_later = |hlc| dates::of(cx.rows, hlc) > acted_at;
     if let Payload::Record(record) = payload {
         // The previous act may have repeated a later one, so the last write alone does not decide.
         let writes =
             records::newest_writes(cx.rows, owner, &record.key.subject(record.collection), limits::ACT_REPEATS_MAX);
-        let last = writes.iter().find(|(at, row)| at.hlc < from || !row.cause.entries.any_in(&earlier, at.origin));
+        let last =
+            writes.iter().find(|(at, row)| is_before_them(*at) || !row.cause.entries.any_in(&earlier, at.origin));
         last.is_some_and(|(at, row)| row.record.value != record.value && is_later(at.hlc))
     } else if let Payload::Revision(revision) = payload
         && !revision.change.is_delete()
     {
         let edits = posts::request(cx.rows, &revision.post).map(|row| row.revisions).unwrap_or_default();
-        edits.iter().any(|edit| (edit.entry.hlc < from || !earlier.holds(edit.entry.id())) && is_later(edit.entry.hlc))
+        let mut entries = edits.iter().map(|edit| &edit.entry);
+        entries.any(|edit| (is_before_them(edit.timestamp()) || !earlier.holds(edit.id())) && is_later(edit.hlc))
     } else {
         false
     }

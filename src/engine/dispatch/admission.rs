@@ -173,6 +173,7 @@ pub(crate) fn admit(
     let backdated =
         dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
     terms.iter().try_for_each(|terms| act_order::check(cx, terms, owner, hlc, &payload))?;
+    let late = terms.and_then(|terms| act_order::place(cx, &terms, owner, next, &payload));
     check_debt(cx, caller, op)?;
     let mut implied = implied::records(cx, host.next, op, &payload);
     implied.extend(implied::exclusions(cx, &mut payload));
@@ -181,8 +182,11 @@ pub(crate) fn admit(
         return Err(needs_upgrade());
     }
     let after = VersionVector::new();
-    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated };
+    let is_late_act = late.is_some();
+    let backdated = late.or(backdated);
+    let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated, is_late_act };
     implied.extend(implied::for_others(cx, &entry, &implied));
+    implied.extend(implied::for_late_act(cx, &entry));
     implied.extend(implied::for_federation(cx, &entry));
     implied.extend(implied::for_standing(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))

@@ -217,7 +217,8 @@ impl<'a, P: Payload> Commit<'a, P> {
     ) -> Result<(), EntryError> {
         if let Some(id) = self.next_id() {
             let hlc = self.meta.hlc.max(self.floor).tick_at(self.stamp, id.origin);
-            let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated };
+            let entry =
+                Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated, is_late_act: false };
             self.create(entry)?;
         }
         Ok(())

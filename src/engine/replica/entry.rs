@@ -2,6 +2,8 @@
 //!
 //! A relay forwards the bytes as they are, the log stores them as they are, and their hash identifies their content.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 
 use crate::replica::keys::Timestamp;
@@ -31,11 +33,18 @@ pub struct Entry<P> {
     pub after: VersionVector,
     /// What it does.
     pub payload: P,
-    /// The earlier timestamp of its effect, if an import kept that. In the entry's bytes it follows the other fields.
+    /// The earlier timestamp of its effect, as after an import. In the entry's bytes it follows the other fields.
     #[serde(skip)]
     #[doc(hidden)]
     pub backdated: Option<Hlc>,
+    /// Whether it is backdated only because its request was late. If so, the byte [`LATE_ACT`] follows that timestamp.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub is_late_act: bool,
 }
+
+/// The last byte of a late act's entry.
+const LATE_ACT: u8 = 1;
 
 /// The highest timestamp that an entry may carry (in the year 2112). Above it, timestamps could overflow.
 pub const HLC_MAX: Hlc = Hlc(u64::MAX - (1 << 40));
@@ -69,15 +78,36 @@ pub(crate) fn backdated<P: Payload>(entry: &Entry<P>) -> Option<Hlc> {
     entry.backdated.or_else(|| entry.payload.backdated())
 }
 
+/// An entry for those who react to news, and ignore imports. A late act then has the timestamp of its effect.
+pub(crate) fn as_news<P: Payload>(entry: &Entry<P>) -> Cow<'_, Entry<P>> {
+    match entry.backdated {
+        Some(hlc) if entry.is_late_act => Cow::Owned(Entry { hlc, backdated: None, ..entry.clone() }),
+        Some(_) | None => Cow::Borrowed(entry),
+    }
+}
+
 /// The cluster version since which every process understands an entry.
 pub(crate) fn since<P: Payload>(entry: &Entry<P>) -> u16 {
-    entry.payload.since().max(entry.backdated.map_or(0, |_| capability::BACKDATING))
+    let by_date = match entry.backdated {
+        Some(_) if entry.is_late_act => capability::LATE_ACTS,
+        Some(_) => capability::BACKDATING,
+        None => 0,
+    };
+    entry.payload.since().max(by_date)
 }
 
 /// Decodes an entry without validating it. This is enough for the host's own log.
 pub fn parse<P: Payload>(bytes: &[u8]) -> Result<Entry<P>, String> {
     let (entry, rest) = postcard::take_from_bytes::<Entry<P>>(bytes).map_err(|error| error.to_string())?;
-    Ok(Entry { backdated: (!rest.is_empty()).then(|| convert::decode(rest)).transpose()?, ..entry })
+    if rest.is_empty() {
+        return Ok(entry);
+    }
+
+    let (backdated, rest) = postcard::take_from_bytes::<Hlc>(rest).map_err(|error| error.to_string())?;
+    match rest {
+        [] | [LATE_ACT] => Ok(Entry { backdated: Some(backdated), is_late_act: !rest.is_empty(), ..entry }),
+        _ => Err("bytes follow its end".into()),
+    }
 }
 
 fn check_length(bytes: &[u8]) -> Result<(), EntryError> {
@@ -111,6 +141,7 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
             return Err(EntryError::Malformed("an original timestamp that it cannot have".into()));
         }
         bytes.extend(convert::encode(&at));
+        bytes.extend(entry.is_late_act.then_some(LATE_ACT));
     }
     if bytes.len() > limits::ENTRY_BYTES_MAX && since(entry) < capability::LONG_TEXTS {
         return Err(EntryError::TooLong(bytes.len()));

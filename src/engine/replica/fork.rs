@@ -42,7 +42,16 @@ impl Missed {
             None => (request, row.payload.filter(|_| row.entries.contains(&carrier))?, row.entries.first()?.hlc),
         };
         let backdated = carrier.is_backdated.then_some(hlc);
-        Some(Entry { id: carrier.id(), hlc, user, request, after: VersionVector::new(), payload, backdated })
+        Some(Entry {
+            id: carrier.id(),
+            hlc,
+            user,
+            request,
+            after: VersionVector::new(),
+            payload,
+            backdated,
+            is_late_act: false,
+        })
     }
 }
 

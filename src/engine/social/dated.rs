@@ -50,7 +50,7 @@ pub(crate) fn place(cx: Context<'_>, dated: &Dated, entry: NextEntry, payload: &
 }
 
 /// The timestamps of the stored writes whose order with this one decides its effect.
-fn predecessors(rows: &dyn Rows, user: UserId, payload: &Payload) -> Vec<Timestamp> {
+pub(crate) fn predecessors(rows: &dyn Rows, user: UserId, payload: &Payload) -> Vec<Timestamp> {
     match payload {
         Payload::Register(account) => {
             let owner = names::owner(rows, &account.name.folded());

@@ -1,18 +1,21 @@
 //! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
 //! withdrawal of a scheduled post, the exclusions that a restricted post names, the mark of a post that is sent again, the
-//! activities for other servers, and the holds on remote accounts.
+//! notices of a late act, the activities for other servers, and the holds on remote accounts.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
 //! them, and no host sees a file released before it sees the new reference.
+
+use std::collections::BTreeSet;
 
 use crate::replica::payload::Payload as _;
 use crate::replica::{request_age, rows};
 use crate::social::auth::browsers;
 use crate::social::context::Context;
 use crate::social::federation::{accounts, outbox, reach, rejections};
-use crate::social::notifications::site;
+use crate::social::notifications::{late, site};
 use crate::social::posts::exclusion_tree;
-use crate::social::tables::schema::Entry;
+use crate::social::tables::schema::{self, Entry};
+use crate::social::tables::topic::Topic;
 use crate::social::tables::{given_id, names, records, remote};
 use crate::social::uploads::redraft;
 use crate::social::viewer::Viewer;
@@ -104,6 +107,23 @@ pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) ->
         Implied { owner, request, payload: Payload::Record(record) }
     };
     all.into_iter().enumerate().map(implied).collect()
+}
+
+/// The notices that list what a late act notifies of at the top of each inbox. Apps may have polled past its timestamp.
+pub(crate) fn for_late_act(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
+    let (Some(at), true) = (entry.backdated, entry.is_late_act) else { return Vec::new() };
+    let mut users = BTreeSet::new();
+    if let Payload::Revision(revision) = &entry.payload {
+        users.extend(revision.change.notifies.iter().flatten());
+    } else if !matches!(&entry.payload, Payload::Record(Record { value: Value::Off, .. })) {
+        let inbox = |topic| if let Topic::Inbox(user) = topic { Some(user) } else { None };
+        users.extend(schema::topics(&entry.payload, entry.user).into_iter().filter_map(inbox));
+    }
+    users.retain(|user| *user != operator_id() && !names::is_remote(cx.rows, *user));
+
+    let (request, record) = late::notice_of(at);
+    let notice = |owner| Implied { owner, request: request.clone(), payload: Payload::Record(record.clone()) };
+    users.into_iter().map(notice).collect()
 }
 
 /// The records that inform users of moderation, and those that keep a deleted account's reports.

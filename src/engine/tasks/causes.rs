@@ -6,7 +6,7 @@ use super::push;
 use super::staff;
 use super::standing;
 use super::twins;
-use crate::replica::entry::backdated;
+use crate::replica::entry::{as_news, backdated};
 use crate::social::auto_delete;
 use crate::social::domain_blocks;
 use crate::social::repair_notices;
@@ -17,7 +17,7 @@ use gaggle_protocol::model::job::{Job, Task};
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.
 pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let repaired = repair_notices::resolve(view.rows, &entry.payload);
-    let entry = repaired.as_ref().unwrap_or(entry);
+    let entry = &*as_news(repaired.as_ref().unwrap_or(entry));
     let mut jobs = embeds::jobs(view, entry);
     if backdated(entry).is_some() {
         // An imported write is not news, but a poll must end.

@@ -41,14 +41,14 @@ impl Entry {
 
 impl From<Entry> for entry::Entry<gaggle_protocol::model::payload::Payload> {
     fn from(Entry { id, hlc, user, request, after, payload }: Entry) -> Self {
-        Self { id, hlc, user, request, after, payload: payload.into(), backdated: None }
+        Self { id, hlc, user, request, after, payload: payload.into(), backdated: None, is_late_act: false }
     }
 }
 
 impl schema::Entry {
     #[doc(hidden)]
     pub fn into_v1(self) -> Option<Entry> {
-        let Self { id, hlc, user, request, after, payload, backdated } = self;
+        let Self { id, hlc, user, request, after, payload, backdated, .. } = self;
         let payload = payload.into_v1().filter(|_| backdated.is_none())?;
         Some(Entry { id, hlc, user, request, after, payload })
     }

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::connection::{Connection, LOCAL};
 use super::{at, cluster, converged};
 use gaggle_testkit::http::actions::{account, act, relationship, status};
+use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{Site, eventually};
 use gaggle_testkit::processes::{App, skip};
 
@@ -93,6 +94,16 @@ fn nft(commands: &str) {
     assert!(shell(&format!("nft '{commands}'")).status().unwrap().success());
 }
 
+/// The packets between A and the other hosts. A's gateway still reaches its own process, from a port that no other has.
+fn between_hosts(site: &Site) -> [String; 2] {
+    let [a, b, c] = ALL.map(|id| site.address(id).port());
+    [format!("udp sport {a} udp dport {{ {b}, {c} }}"), format!("udp sport {{ {b}, {c} }} udp dport {a}")]
+}
+
+fn drop_all(packets: &[String]) -> String {
+    Vec::from_iter(packets.iter().map(|rule| format!("add rule inet plug cut {rule} drop"))).join("; ")
+}
+
 /// A kept-alive connection whose round trips have taken 200 ms, because only its data has carried acknowledgements.
 async fn distant_connection(user: &App) -> Connection {
     nft(&format!("{CHAIN}; add rule inet plug cut ip saddr {PHONE} tcp flags == ack drop"));
@@ -139,15 +150,7 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
     }
     let (site, users) = with_block().await;
     let [ann, bob] = &users;
-    // A's gateway still reaches its own process, from a port that no other process has.
-    let [a, b, c] = ALL.map(|id| site.address(id).port());
-    let rules = [
-        format!("udp sport {a} udp dport {{ {b}, {c} }}"),
-        format!("udp sport {{ {b}, {c} }} udp dport {a}"),
-        format!("ip saddr {PHONE}"),
-        format!("ip daddr {PHONE}"),
-    ];
-    let rules = rules.map(|rule| format!("add rule inet plug cut {rule} drop")).join("; ");
+    let rules = drop_all(&[between_hosts(&site), [format!("ip saddr {PHONE}"), format!("ip daddr {PHONE}")]].concat());
     for outage in OUTAGES_MS {
         let distant = [distant_connection(ann).await, distant_connection(ann).await];
         let mut near = Connection::kept_alive(PHONE, ann).await;
@@ -163,6 +166,55 @@ async fn a_request_that_is_retransmitted_to_an_unplugged_machine_does_not_overta
         // Loopback delivers a retransmission together with its close. From afar, the close follows a round trip later.
         abandon(distant, &users, outage).await;
         check_block_holds(&site, &users, &post, outage).await;
+    }
+}
+
+/// Set `GAGGLE_IT_TRIES` to repeat it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs nft and a network namespace"]
+async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_acts() {
+    if !enter_namespace() {
+        return;
+    }
+    let (site, users) = with_block().await;
+    let [ann, bob] = &users;
+    let neighbour = App::register(vec![site.gateway("A").to_string()], "cy");
+    for number in 0..std::env::var("GAGGLE_IT_TRIES").map_or(1, |tries| tries.parse().unwrap()) {
+        let own = ann.post("first");
+        let liked = neighbour.post("likeable");
+        converged(&site).await;
+        let mut connections = Vec::new();
+        for _ in 0..3 {
+            connections.push(Connection::kept_alive(LOCAL, ann).await);
+        }
+
+        site.running["A"].signal(Signal::STOP);
+        nft(&format!("{CHAIN}; {}", drop_all(&between_hosts(&site))));
+        sleep(Duration::from_millis(50)).await;
+        connections[0].post(&account(bob, "unblock")).await;
+        connections[1].send_head("PUT", &status(&own, "?status=late"), 0).await;
+        connections[2].post(&status(&liked, "/favourite")).await;
+        sleep(Duration::from_secs(2)).await;
+        let post = block_again_elsewhere(&site, &users);
+        at(&site, "B", ann).call("PUT", &status(&own, ""), "", &json!({"status": "last"}));
+
+        // A resumes without its peers, also for its gateway, and its log advances while the requests wait for them.
+        let others = format!("{{ {}, {} }}", site.address("B").port(), site.address("C").port());
+        nft(&drop_all(&[format!("udp sport != {others} udp dport {others}")]));
+        site.running["A"].signal(Signal::CONT);
+        act(&at(&site, "A", bob), &status(&liked, "/favourite"));
+        let seen = text(&neighbour.get("/api/v1/notifications")[0]["id"]);
+        let mut statuses = Vec::new();
+        for connection in &mut connections {
+            statuses.push(connection.status().await);
+        }
+        assert_eq!(statuses[2], 200, "the like conflicts with nothing");
+        nft("flush table inet plug");
+
+        check_block_holds(&site, &users, &post, number).await;
+        assert_eq!(ann.get(&status(&own, ""))["content"], "<p>last</p>");
+        let news = neighbour.get(&format!("/api/v1/notifications?since_id={seen}"));
+        assert_eq!(json!([news[0]["type"], news[0]["status"]["id"]]), json!(["favourite", liked["id"]]));
     }
 }
 

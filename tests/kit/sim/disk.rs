@@ -115,6 +115,11 @@ impl Disk {
         self.store_state.as_ref().map(|store_state| store_state.vector.clone()).unwrap_or_default()
     }
 
+    /// Its cluster version.
+    pub(crate) fn version(&self) -> u16 {
+        self.store_state.as_ref().map_or(0, |store_state| store_state.version)
+    }
+
     /// The newest epoch taken.
     pub(crate) fn epoch(&self) -> Epoch {
         commit::epoch(&self.tables)
@@ -442,7 +447,7 @@ impl World {
         let mut entries = Vec::new();
         let mut all = Vec::new();
         for bytes in &Vec::from_iter(logged) {
-            if let Ok(entry) = gaggle_base::convert::decode::<AnyEntry>(bytes) {
+            if let Ok::<AnyEntry, _>(entry) = gaggle_engine::replica::entry::parse(bytes) {
                 if super::clock_leaps::is_correction(&entry) || super::rollbacks::is_bookkeeping(&entry) {
                     continue;
                 }

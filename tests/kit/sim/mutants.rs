@@ -94,7 +94,7 @@ pub enum Mutant {
 }
 
 impl Mutant {
-    pub const ALL: [Self; 44] = [
+    pub const ALL: [Self; 45] = [
         Self::NoFence,
         Self::FenceOutside,
         Self::LocalRequestIds,
@@ -139,6 +139,7 @@ impl Mutant {
         Self::App(AppBug::NoCheckpoint),
         Self::App(AppBug::UnmarkedResend),
         Self::App(AppBug::NoQueue),
+        Self::App(AppBug::LateWins),
     ];
 
     pub fn name(self) -> &'static str {

@@ -97,7 +97,8 @@ impl Seeded {
         let id = EntryId { origin: self.site.host.origin, seq: self.last };
         let hlc = Hlc::at(Wall(NOW + self.last.0 * 60_000_000));
         let request = format!("r{:025}", self.last.0).parse().unwrap();
-        let entry = Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None };
+        let entry =
+            Entry { id, hlc, user, request, after: VersionVector::new(), payload, backdated: None, is_late_act: false };
         merge::apply(&mut Digested::new(&mut self.site.host.rows, Table::Posts), &mut Hlc(0), &entry);
         PostId { author: user, request: entry.request }
     }

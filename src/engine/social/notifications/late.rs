@@ -14,7 +14,7 @@
 //! the same request id, and their notices merge. A notice can itself be late, and is then followed by another.
 //!
 //! A timestamp is stable once every host holds it, and this host holds what they had then. That usually takes
-//! milliseconds.
+//! milliseconds. Only a [late act](crate::dispatch::act_order) arrives below it, and that brings its notice along.
 
 #[cfg(test)]
 mod tests;
@@ -234,10 +234,24 @@ impl<'a> Inbox<'a> {
 
     /// The notices of all late items with their request ids, the oldest item first.
     pub(crate) fn notices(&self) -> Vec<(RequestId, Record)> {
-        let notice = |(position, collection, key): Move| {
-            let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
-            (id, Record::from_parts(collection, key, Value::On))
-        };
         self.late().into_iter().map(notice).collect()
     }
+}
+
+/// The record that makes a move, with its request id.
+fn notice((position, collection, key): Move) -> (RequestId, Record) {
+    let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
+    (id, Record::from_parts(collection, key, Value::On))
+}
+
+/// The first notice of the notification with this timestamp.
+pub(crate) fn notice_of(at: Hlc) -> (RequestId, Record) {
+    notice((at, Collection::LateNotification, key(at.0, 0)))
+}
+
+/// A notification at the position of its notice, if it has one.
+pub(crate) fn at_notice(viewer: &Viewer<'_>, one: Notification) -> Option<Notification> {
+    let notice = viewer.view.record(viewer.user, Collection::LateNotification, &key(one.timestamp.hlc.0, 0));
+    let position = notice.map_or(one.timestamp, |(at, _)| at);
+    Notices::new(viewer, &[]).moved(one, position)
 }

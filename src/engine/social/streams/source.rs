@@ -158,6 +158,7 @@ impl<'a> TableReader<'a> {
                     after: VersionVector::new(),
                     payload,
                     backdated: None,
+                    is_late_act: false,
                 });
             }
         }

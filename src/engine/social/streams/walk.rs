@@ -17,8 +17,9 @@ use super::subscribers::{Listener, Slot, Subscribers, Viewers};
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{KnownRevision, Payload as _};
 use crate::replica::requests::RequestRow;
-use crate::replica::rows;
+use crate::replica::{entry, rows};
 use crate::social::moderation::{self, Hidden};
+use crate::social::notifications::late;
 use crate::social::tables::item::Item;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
@@ -33,7 +34,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::{Audience, Change, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::model::requests::response::{PostView, StreamEvent};
+use gaggle_protocol::model::requests::response::{Notification, PostView, StreamEvent};
 use gaggle_protocol::unknown_variant;
 
 /// The streams that are at one cursor, while they advance.
@@ -79,7 +80,7 @@ impl<'a> Walk<'a> {
         self.before = Some((origin, self.reached.get(origin)));
         self.reached.raise(origin, entry.id.seq);
         let repaired = repair_notices::resolve(self.view.rows, &entry.payload);
-        let entry = repaired.as_ref().unwrap_or(entry);
+        let entry = &*entry::as_news(repaired.as_ref().unwrap_or(entry));
         match &entry.payload {
             Payload::Post(_) => self.pass_item(entry),
             Payload::Record(record) => self.pass_record(entry, record),
@@ -139,6 +140,14 @@ impl<'a> Walk<'a> {
         self.delivered += 1;
     }
 
+    /// Delivers a notification of the current entry, under the id that it has in its list.
+    fn notify(&mut self, slot: Slot, entry: &Entry, one: Notification) {
+        let listed = if entry.is_late_act { late::at_notice(&self.viewers.get(slot), one) } else { Some(one) };
+        if let Some(one) = listed {
+            self.emit(slot, StreamEvent::new_notification(one, VersionVector::new()));
+        }
+    }
+
     /// Delivers a post to those of these streams whose viewer may read it. Returns its size in a frame.
     fn emit_post(
         &mut self,
@@ -187,7 +196,7 @@ impl<'a> Walk<'a> {
 
     /// Delivers a post or a toggle: to timelines, and as a notification. Imported ones are not news.
     fn pass_item(&mut self, entry: &Entry) -> usize {
-        if crate::replica::entry::backdated(entry).is_some() {
+        if entry::backdated(entry).is_some() {
             return 0;
         }
         let rows = self.view.rows;
@@ -225,7 +234,7 @@ impl<'a> Walk<'a> {
             let name = self.renderer.name(by);
             if let Some(mut notification) = notifications::of_item(&self.viewers.get(slot), &item, post.clone(), name) {
                 notification.timestamp = timestamp;
-                self.emit(slot, StreamEvent::new_notification(notification, VersionVector::new()));
+                self.notify(slot, entry, notification);
             }
         }
         bytes
@@ -315,7 +324,7 @@ impl<'a> Walk<'a> {
         for slot in notified {
             if let Some(notification) = notifications::of_edit(&self.viewers.get(slot), entry.timestamp(), post.clone())
             {
-                self.emit(slot, StreamEvent::new_notification(notification, VersionVector::new()));
+                self.notify(slot, entry, notification);
             }
         }
         self.event_bytes(post.content_bytes())

@@ -32,7 +32,8 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
     let since = rules::since(view.rows);
     let mut earlier = Vec::new();
     let is_recent = |entry: &Entry| {
-        entry::backdated(entry).is_none() && now.0.saturating_sub(newcomers.date(entry.hlc).0) <= micros(stored::WINDOW)
+        let is_imported = entry::backdated(entry).is_some() && !entry.is_late_act;
+        !is_imported && now.0.saturating_sub(newcomers.date(entry.hlc).0) <= micros(stored::WINDOW)
     };
     for (count, record) in LogReader::between(view.rows, &from, view.upto).take(ENTRIES_MAX).enumerate() {
         reached.raise(record.id.origin, record.id.seq);

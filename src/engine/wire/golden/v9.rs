@@ -133,8 +133,16 @@ fn imports() -> Vec<Sample> {
     let payload = Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On));
     let request = post().request;
     let backdated = Some(Hlc(400));
-    let dated =
-        Entry { id: entry(3), hlc: Hlc(500), user: user(), request, after: Default::default(), payload, backdated };
+    let dated = Entry {
+        id: entry(3),
+        hlc: Hlc(500),
+        user: user(),
+        request,
+        after: Default::default(),
+        payload,
+        backdated,
+        is_late_act: false,
+    };
     vec![
         replay("Register", DatedWrite::Register(Login { name: "ann".parse().unwrap(), invite: None })),
         replay("Record", DatedWrite::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On))),

@@ -56,6 +56,10 @@ pub struct ActTerms {
     #[n(7)]
     #[doc(hidden)]
     pub with_accounts: Option<bool>,
+    /// The time at which the write is to take effect, because its user may have acted elsewhere since. Since version 17.
+    #[n(8)]
+    #[doc(hidden)]
+    pub effect_at: Option<Wall>,
 }
 
 /// The entries of consecutive acts on one thing.

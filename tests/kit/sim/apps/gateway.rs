@@ -3,6 +3,9 @@
 //! A gateway prefers its own host, and fails over to those that it can reach. It runs a user's requests on one toggle in
 //! order, and lets the real [`Attempts`] decide about each write. Before it reads notifications, it stores a checkpoint if the
 //! primary asks for one. Some calls are delayed for seconds on their way, so they run after their app has given up.
+//!
+//! Some requests are late: they lie unread, and then wait for their host to catch up. That is likelier on a host that is cut
+//! off, which may find its peers only after the wait.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -10,8 +13,8 @@ use std::time::Duration;
 
 use gaggle_base::error::{Advice, ErrorCode, Reason, Refusal};
 use gaggle_base::id::{ClientId, EntryId, PublicKey, RequestId, Seq, SessionToken};
-use gaggle_base::limits;
-use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::time::{Hlc, Wall, micros};
+use gaggle_base::{capability, limits};
 use gaggle_client::v2::{
     Action, Collection, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
     QueryResponse, Scope, Value, Visibility,
@@ -26,7 +29,7 @@ use gaggle_protocol::model::requests::act::Predecessors;
 use super::super::Mutant;
 use super::super::history::apps::{Ack, Intent, Page, Sent, Toggle};
 use super::super::world::{Event, World};
-use super::{AppEvent, HttpResponse, key, name};
+use super::{AppEvent, Apps, HttpResponse, key, name};
 
 /// Of 1,000 writes, so many are delayed, and by how many microseconds.
 const DELAYED: u64 = 30;
@@ -35,6 +38,10 @@ const DELAY: (u64, u64) = (100_000, 4_000_000);
 const PATIENCE: (u64, u64) = (150_000, 1_200_000);
 /// Of 1,000 writes, so many lose their connection at once, so that two hosts commit them at nearly the same time.
 const INTERRUPTED: u64 = 60;
+/// Of 1,000 toggles, so many are late, at a host that reaches all others and at one that does not.
+const LATE: [u64; 2] = [20, 250];
+/// How long they lie unread.
+const UNREAD: (u64, u64) = (300_000, 900_000);
 
 /// A known bug in what gateways and primaries do for apps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,6 +58,8 @@ pub enum AppBug {
     UnmarkedResend,
     /// A user's overlapping requests on one toggle run at the same time.
     NoQueue,
+    /// A late request whose host has not caught up takes effect when it is committed.
+    LateWins,
 }
 
 impl AppBug {
@@ -62,6 +71,7 @@ impl AppBug {
             Self::NoCheckpoint => "no-checkpoint",
             Self::UnmarkedResend => "unmarked-resend",
             Self::NoQueue => "no-queue",
+            Self::LateWins => "late-wins",
         }
     }
 }
@@ -181,12 +191,20 @@ impl World {
         };
         // In every other run, half of the polls are reloads.
         let poll = if self.options.seed % 2 == 1 && act % 2 == 1 { Step::Top } else { Step::Inbox };
-        let timing = if matches!(known.intent, Intent::Set(..)) { Timing::Prompt } else { Timing::Independent };
+        let step = if known.intent == Intent::Poll { poll } else { Step::Write };
+        let is_cut_off = (0..self.disks.len()).any(|host| !self.reaches(gateway, host));
+        let timing = match known.intent {
+            Intent::Set(..) if self.faults.active && self.apps.dice.chance(LATE[usize::from(is_cut_off)]) => {
+                Timing::Late
+            }
+            Intent::Set(..) => Timing::Prompt,
+            Intent::Register | Intent::Post { .. } | Intent::Poll => Timing::Independent,
+        };
         let accepted = HttpRequest {
             gateway,
             act,
             id,
-            step: if known.intent == Intent::Poll { poll } else { Step::Write },
+            step,
             arrived_at: self.clock,
             attempts: Attempts::new(timing),
             terms: None,
@@ -198,7 +216,27 @@ impl World {
             is_degraded: false,
         };
         self.apps.requests.insert(request, accepted);
-        self.call_primary(request);
+        if timing == Timing::Late {
+            self.delay_request(request);
+        } else {
+            self.call_primary(request);
+        }
+    }
+
+    /// Lets a request lie unread and wait for its host, while its user may undo it at another gateway.
+    fn delay_request(&mut self, request: u64) {
+        let unread = self.apps.dice.between(UNREAD.0, UNREAD.1);
+        let HttpRequest { act, attempts, .. } = *self.http_request(request);
+        let wait = micros(attempts.catch_up_wait(Duration::from_micros(unread), || true));
+        self.after(unread + wait, Event::App(AppEvent::Retry { request, number: 0 }));
+
+        let Apps { dice, apps, gateways, .. } = &mut self.apps;
+        let app = &mut apps[self.history.apps.acts[act].user];
+        if app.roaming > 0 {
+            app.gateway = dice.index(gateways.len());
+            let after = dice.between(1_000, unread);
+            self.after(after, Event::App(AppEvent::Undo { act }));
+        }
     }
 
     /// The app closes its connection. Returns the request's act, unless it has had its response.
@@ -274,7 +312,9 @@ impl World {
         let mut delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
         let input = if matches!(step, Step::Write) {
             let (terms, not_after) = self.act_terms(request);
-            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, is_abandoned };
+            let late_since = self.late_since(request, &terms);
+            let terms = self.with_late_mutant(terms);
+            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, late_since, is_abandoned };
             self.history.apps.acts[act].attempts.push(sent);
             if self.faults.active && self.apps.dice.chance(DELAYED) {
                 delay += self.apps.dice.between(DELAY.0, DELAY.1);
@@ -336,6 +376,20 @@ impl World {
             terms.attempt = Attempt::First;
         }
         (terms, end)
+    }
+
+    /// When a late request has arrived, if its write must take effect then.
+    fn late_since(&self, request: u64, terms: &ActTerms) -> Option<u64> {
+        let HttpRequest { host, arrived_at, .. } = self.apps.requests[&request];
+        let is_upgraded = self.disks[host].version() >= capability::LATE_ACTS;
+        (terms.effect_at.is_some() && terms.follows.is_none() && is_upgraded).then_some(arrived_at)
+    }
+
+    fn with_late_mutant(&self, mut terms: ActTerms) -> ActTerms {
+        if self.has_bug(AppBug::LateWins) {
+            terms.effect_at = None;
+        }
+        terms
     }
 
     /// The other requests of the same user on the same toggle at the same gateway.

@@ -1,6 +1,6 @@
 //! The acts of apps: order, repeats and keys.
 
-use super::{ANN, BOB, club, empty, perform, post, value};
+use super::{ANN, BOB, CAT, club, empty, perform, post, value};
 use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::service::tests::{Host, key, user};
 use crate::service::write::{Write, WriteOutcome};
@@ -18,6 +18,8 @@ use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::act::{ActTerms, Predecessors};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Query, Scope, StreamKind};
+use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::FollowState;
 
@@ -198,4 +200,63 @@ fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
         act(&mut host, "key", terms, Operation::follow("bob")).unwrap().created
     });
     assert_eq!(created, [1, 0, 1, 0, 0, 1, 0, 1]);
+}
+
+/// The terms of a request that has arrived at one second, and is sent at another.
+fn late(arrived: u64, sent: u64) -> ActTerms {
+    let at = Some(Wall(arrived * SECOND));
+    build!(ActTerms { acted_at: at, effect_at: at, ..sent_at(sent) })
+}
+
+/// Two hosts, of which the first has missed the seconds from 1 to 5, and has written since.
+fn returning(version: u16) -> [Host; 2] {
+    let mut hosts = [club(), empty("b", 2 * SECOND)];
+    let [away, other] = &mut hosts;
+    away.write(Write::RaiseVersion(version));
+    other.write(Write::RaiseVersion(version));
+    other.pull(away);
+    away.wall = Wall(5 * SECOND);
+    perform(away, key(BOB), "meanwhile", Action::Operations(vec![post("meanwhile")])).unwrap();
+    hosts
+}
+
+#[test]
+fn a_late_act_loses_to_a_later_one_that_its_host_lacks() {
+    for (version, later_act_wins) in [(limits::VERSION_16, false), (limits::VERSION_17, true)] {
+        let [mut away, mut other] = returning(version);
+        act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
+        act(&mut away, "late", late(1, 5), Operation::follow("bob")).unwrap();
+        assert!(follows_bob(&away));
+        away.pull(&other);
+        other.pull(&away);
+        assert_eq!([follows_bob(&away), follows_bob(&other)], [!later_act_wins; 2]);
+    }
+}
+
+#[test]
+fn late_acts_on_one_thing_keep_their_order() {
+    let [mut host, _] = returning(limits::VERSION_17);
+    let mut follows = None;
+    // The second request was abandoned, so it may be older than the first.
+    for (number, arrived) in [2, 1, 3, 3].into_iter().enumerate() {
+        let op = if number % 2 == 0 { Operation::follow("bob") } else { Operation::unfollow("bob") };
+        let terms = build!(ActTerms { follows, ..late(arrived, 5) });
+        let accepted = act(&mut host, &format!("{number}"), terms, op).unwrap().accepted.unwrap();
+        follows = Some(Predecessors::extended(follows, &accepted));
+        assert_eq!(follows_bob(&host), number % 2 == 0);
+    }
+}
+
+#[test]
+fn a_late_act_notifies_at_the_top_and_under_one_id() {
+    let [mut host, _] = returning(limits::VERSION_17);
+    perform(&mut host, key(CAT), "newer", Action::Operations(vec![Operation::follow("bob")])).unwrap();
+    let since = host.store_state().vector;
+    act(&mut host, "late", late(1, 5), Operation::follow("bob")).unwrap();
+
+    let QueryResponse::Notifications { found, .. } = host.response(BOB, Query::notifications(40)) else { panic!() };
+    assert_eq!(Vec::from_iter(found.iter().map(|one| one.by.as_str())), ["ann", "cat"]);
+    let events = host.events(BOB, Scope::All, StreamKind::Notifications, &since);
+    let [StreamEvent::Notification { notification, .. }] = &events[..] else { panic!("{events:?}") };
+    assert_eq!(notification.timestamp, found[0].timestamp);
 }

@@ -1,8 +1,8 @@
 //! The checker for the responses that apps get (P11).
 //!
 //! - Of a user's acts on one toggle, the last acknowledged one wins. An earlier one may win only if it could still get a
-//!   timestamp after that act began, give or take the difference of the hosts' clocks. Acts that overlap at one gateway keep
-//!   their order.
+//!   timestamp after that act began, give or take the difference of the hosts' clocks. A late request can get none
+//!   after its arrival. Acts that overlap at one gateway keep their order.
 //! - An acknowledged post exists, only once if it has a key, and keeps the id that its author was given.
 //! - An app that polls gets every notification. While one host serves all its polls, it gets each post once.
 //!
@@ -13,11 +13,11 @@
 //! within a poll to a host that lacked its checkpoint. Writes and checkpoints whose only copy was lost with a disk are
 //! exempt. The summary counts the cases of each rule and the exceptions for ids and notifications.
 //!
-//! The mutants are `no-lease`, `no-queue` and `skips-repeats` for toggles, `ignores-keys` and `unmarked-resend` for posts, and
-//! `no-checkpoint` for polling.
+//! The mutants are `no-lease`, `no-queue`, `late-wins` and `skips-repeats` for toggles, `ignores-keys` and `unmarked-resend` for
+//! posts, and `no-checkpoint` for polling.
 //!
-//! Runs with apps have no retention, no upgrade and no checks of P12. The model omits requests that reach their
-//! gateway late, its recovery of writes that had one copy, streams and conversations.
+//! Runs with apps have no retention, no upgrade and no checks of P12. The model omits a gateway's
+//! recovery of writes that had one copy, streams and conversations.
 
 #[cfg(test)]
 mod tests;
@@ -81,6 +81,8 @@ pub(crate) struct Sent {
     pub(crate) sent_at: u64,
     /// The latest time that its timestamp can have.
     pub(crate) not_after: u64,
+    /// When its request arrived, if that was late. It takes effect no later.
+    pub(crate) late_since: Option<u64>,
     /// Whether the app had closed its connection by then.
     pub(crate) is_abandoned: bool,
 }
@@ -211,7 +213,8 @@ impl Act {
     fn open_until(&self, state: &FinalState) -> Option<u64> {
         let ack = self.durable_ack(state).filter(|ack| ack.entry.is_some());
         let others = self.attempts.iter().filter(|sent| ack.is_none_or(|ack| ack.attempt.id != sent.id));
-        others.map(|sent| sent.not_after).chain(ack.map(|ack| ack.at)).max()
+        let others = others.map(|sent| sent.late_since.unwrap_or(sent.not_after));
+        others.chain(ack.map(|ack| ack.attempt.late_since.unwrap_or(ack.at))).max()
     }
 }
 

@@ -14,7 +14,16 @@ fn entry(seq: u64) -> EntryId {
 fn sent(id: &str, second: u64, host: usize) -> Sent {
     let id = id.parse().unwrap();
     let sent_at = second * SECOND;
-    Sent { number: second, id, host, request: second, sent_at, not_after: sent_at + SECOND / 2, is_abandoned: false }
+    Sent {
+        number: second,
+        id,
+        host,
+        request: second,
+        sent_at,
+        not_after: sent_at + SECOND / 2,
+        late_since: None,
+        is_abandoned: false,
+    }
 }
 
 /// An act of user 0 whose last attempt is acknowledged.

@@ -1,0 +1,34 @@
+//! Golden bytes of version 17.
+
+use super::tagged::post_id;
+use super::{check, entry, sample, user};
+use crate::replica::entry::{Entry, encode};
+use gaggle_base::build;
+use gaggle_base::id::VersionVector;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::remote::FederatedView;
+use gaggle_protocol::model::requests::act::ActTerms;
+
+#[test]
+fn late_acts_and_the_dates_of_remote_edits_have_their_golden_bytes() {
+    let late = Entry {
+        id: entry(3),
+        hlc: Hlc(500),
+        user: user(),
+        request: post_id().request,
+        after: VersionVector::new(),
+        payload: Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On)),
+        backdated: Some(Hlc(400)),
+        is_late_act: true,
+    };
+    let view = FederatedView { unasked_quote: Some("q".into()), updated: Some(Wall(2)), ..FederatedView::default() };
+    let samples = vec![
+        sample("Entry.late", encode(&late).unwrap()),
+        sample("ActTerms", Value::of(&build!(ActTerms { effect_at: Some(Wall(1)), ..ActTerms::default() }))),
+        sample("FederatedView", Value::of(&view)),
+    ];
+    check("wire-17-acts.txt", samples);
+}
