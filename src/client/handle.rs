@@ -45,6 +45,8 @@ pub struct Client {
     pub(super) act: Option<Arc<AppRequest>>,
     /// Set if pages are to come with their accounts.
     pub(super) attached: Option<Arc<Attached>>,
+    /// The process that gets its calls, in place of the one that the session would choose.
+    pub(super) process: Option<ProcessId>,
 }
 
 /// What the clones of a client share.
@@ -88,7 +90,8 @@ impl Client {
             checkpoints,
             version: AtomicU16::new(0),
         };
-        let client = Self { session: Arc::new(session), key: None, is_process: false, act: None, attached: None };
+        let client =
+            Self { session: Arc::new(session), key: None, is_process: false, act: None, attached: None, process: None };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
     }
@@ -211,7 +214,7 @@ impl Client {
         if self.attached.is_some() && (terms.is_some() || matches!(body, RequestBody::Query(_))) {
             terms.get_or_insert_default().with_accounts = Some(true);
         }
-        let ask = Ask { key: self.key, body, terms };
+        let ask = Ask { key: self.key, body, terms, process: self.process };
         let command = DriverMessage::Call { call: CallId(self.next_id()), ask, deadline, reply, permit };
         self.session.commands.send(command).await.map_err(|_| ClientError::Closed)?;
         match answer.await.map_err(|_| write.map_or(ClientError::Closed, unknown))? {

@@ -180,6 +180,14 @@ impl Client {
         self.call(RequestBody::Status, self.deadline(), take).await
     }
 
+    /// The status as one process sees it. In a partition, each side has its own.
+    #[doc(hidden)]
+    pub async fn status_at(&self, process: ProcessId) -> Result<ClusterStatus, ClientError> {
+        let mut client = self.clone();
+        client.process = Some(process);
+        client.status().await
+    }
+
     /// Moves a process's duties and clients to other processes. Only for operators.
     pub async fn drain(&self, process: ProcessId) -> Result<(), ClientError> {
         let take = |response| matches!(response, Response::Draining).then_some(());

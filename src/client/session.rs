@@ -537,7 +537,7 @@ impl Session {
         for lost in self.seen.doubtful_in(&gaps) {
             let is_same = |ask: &Ask| ask.key == lost.key && ask.body.write_id() == Some(&lost.id);
             if !self.calls.asks().any(is_same) {
-                self.begin_own(Ask { key: lost.key, body: lost.body, terms: lost.terms });
+                self.begin_own(Ask { key: lost.key, body: lost.body, terms: lost.terms, process: None });
             }
         }
         if news == Gaps::New {

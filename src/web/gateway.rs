@@ -193,6 +193,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let build = |topology, settings: &Settings| {
         let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
         gateway.demo = demo.clone();
+        gateway.process = Some(options.id);
         gateway.samples = samples.clone();
         gateway.act_queues = queues.clone();
         gateway.outbound.simulated.clone_from(&network);

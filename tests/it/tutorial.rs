@@ -1,11 +1,14 @@
-//! Runs the commands of `docs/tutorial/mesh.md` in one shell, and compares their output with the page.
+//! Runs the commands of `docs/tutorial/mesh.md` and of the README's transcript, and compares their output with the page.
 
 use std::process::Stdio;
 
+use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
+use gaggle_testkit::processes::cluster::signal;
+use gaggle_testkit::processes::terminal::Terminal;
 use gaggle_testkit::processes::{Cluster, HOSTS, LOOK, PATIENCE, Ups, cli};
 
 /// A Bash that kills its jobs when its input closes, however the test ends.
@@ -71,6 +74,49 @@ async fn the_mesh_tutorial_prints_what_it_shows() {
             }
             assert!(!shown.is_empty() && Instant::now() < deadline, "$ {step}\nbut got {result:#?}");
             sleep(4 * LOOK).await;
+        }
+    }
+}
+
+/// Starts a command line of the README, in which quotes may enclose the last argument.
+fn start(cluster: &Cluster, command: &str) -> Terminal {
+    let (words, quoted) = command.split_once('"').unwrap_or((command, ""));
+    let last = quoted.strip_suffix('"');
+    Terminal::start(cluster, &Vec::from_iter(words.split_whitespace().skip(1).chain(last)))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_transcript_of_the_readme_prints_what_it_shows() {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/README.md")).unwrap();
+    let transcript = page.split("```").find(|block| block.contains("gaggle> CHAT")).unwrap();
+    let mut lines = transcript.lines().skip(1).filter(|line| *line != "...");
+    let cluster = Cluster::start(Ups::One).await;
+    let mut terminal = start(&cluster, lines.next().unwrap().strip_prefix("$ ").unwrap());
+    for line in lines {
+        let (line, remark) = line.split_once(" # ").map_or((line, ""), |(line, remark)| (line.trim_end(), remark));
+        if let Some(command) = line.strip_prefix("$ ") {
+            assert_eq!(terminal.status().await, Some(0), "before {line}");
+            terminal = start(&cluster, command);
+            continue;
+        }
+        if let Some(typed) = line.strip_prefix("gaggle> ") {
+            terminal.shows_in_any_colour("gaggle> ").await;
+            terminal.types(&format!("{typed}\r"));
+            continue;
+        }
+
+        // A post in the chat follows its time and its id.
+        let shown = line.rsplit("  ").next().unwrap();
+        if let Some(command) = remark.strip_prefix("in another terminal: ") {
+            assert_eq!(start(&cluster, command).status().await, Some(0), "{command}");
+        }
+        if remark.contains("kill -9") {
+            signal(cluster.status().await.unwrap().process("W5").pid, Signal::KILL);
+            terminal.types(&format!("{}\r", shown.strip_prefix("bob: ").unwrap()));
+        }
+        terminal.shows_in_any_colour(shown).await;
+        if remark.contains("/quit") {
+            terminal.types("/quit\r");
         }
     }
 }

@@ -142,7 +142,7 @@ impl Calls {
 
     pub(super) fn begin(&mut self, key: CallKey, ask: Ask, deadline: Instant) {
         let call = Call {
-            route: Route::of(&ask.body),
+            route: ask.process.map_or_else(|| Route::of(&ask.body), Route::Process),
             ask,
             deadline,
             state: CallState::Waiting,
@@ -215,7 +215,7 @@ impl Calls {
             Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
         };
         let Some(id) = to else { return };
-        let Ask { key: asker, body, terms } = call.ask.clone();
+        let Ask { key: asker, body, terms, process } = call.ask.clone();
         let mut terms = terms.filter(|_| cx.connections.knows(id, capability::ACTS));
         if let Some(terms) =
             terms.as_mut().filter(|terms| terms.attempt == Attempt::First && call.outcome == Outcome::Unknown)
@@ -240,7 +240,7 @@ impl Calls {
         }
         call.state = CallState::Sent(id);
         let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
-        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms });
+        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms, process });
     }
 
     /// Tries to send all waiting calls in order, including those that were held back.

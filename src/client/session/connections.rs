@@ -297,7 +297,7 @@ impl Connections {
         }
         conn.last_number += 1;
         conn.pending.insert(conn.last_number, Pending { purpose, from: at });
-        let Ask { key, body, terms } = ask;
+        let Ask { key, body, terms, .. } = ask;
         let request = Request { number: conn.last_number, token, key, body };
         let frame = match terms {
             Some(terms) => ClientFrame::Act(request, terms),

@@ -57,11 +57,13 @@ pub(crate) struct Ask {
     pub(crate) body: RequestBody,
     /// Set if it is an app's act.
     pub(crate) terms: Option<ActTerms>,
+    /// The process that must respond, if the caller has chosen one.
+    pub(crate) process: Option<ProcessId>,
 }
 
 impl From<RequestBody> for Ask {
     fn from(body: RequestBody) -> Self {
-        Self { key: None, body, terms: None }
+        Self { key: None, body, terms: None, process: None }
     }
 }
 

@@ -102,7 +102,12 @@ impl Seen {
 
     /// Remembers an under-replicated write, and forgets earlier ones that this acknowledgement shows to be replicated.
     /// `held` is the version vector of the responding host.
-    pub(super) fn note_written(&mut self, Ask { key, body, terms }: &Ask, response: &Response, held: &VersionVector) {
+    pub(super) fn note_written(
+        &mut self,
+        Ask { key, body, terms, .. }: &Ask,
+        response: &Response,
+        held: &VersionVector,
+    ) {
         // A checkpoint describes its own host, and would crowd out the writes of users. A job repeats its own steps.
         let is_repeatable = !body.is_import()
             && !matches!(

@@ -162,7 +162,7 @@ impl Node {
             process_reports: ProcessReports::new(host),
             stopped_readers: StoppedReaders::default(),
             monitor: Monitor::new(at),
-            transitions: Transitions::default(),
+            transitions: Transitions::new(at),
             hearing: Hearing::default(),
             clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
@@ -406,7 +406,7 @@ impl Node {
         }
         self.spread_changes(now, out);
         self.spread_versions(now, out);
-        self.transitions.record(self.config.me, self.held_duties(), &self.members, out);
+        self.transitions.record(now.mono, self.config.me, self.held_duties(), &self.members, out);
         self.leave_if_done(now, out);
     }
 

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::site::demo;
 use gaggle_base::time::{DAY, micros};
 use gaggle_client::v2::Role;
-use gaggle_client::{HostStatus, ProcessStatus};
+use gaggle_client::{ClusterStatus, HostStatus, ProcessStatus};
 use gaggle_engine::jobs::{Incident, Stage};
 use gaggle_engine::wire::events::{EventKind, Recorded};
 use gaggle_net::tasks::spawn_blocking;
@@ -14,7 +14,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::links::{links, reach};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
-use gaggle_web::server::caller::{User, Visitor};
+use gaggle_web::server::caller::{Caller, User, Visitor};
 use gaggle_web::server::samples::disk_free;
 use gaggle_web::server::staff::Admin;
 
@@ -33,7 +33,7 @@ pub(crate) fn routes() -> ApiRoutes {
 
 /// The alarms, the newest events, and each host's duties and replication lag.
 async fn status(User(caller): User) -> ApiResult {
-    let status = caller.client.status().await?;
+    let status = own_status(&caller).await?;
     let is_admin = caller.me()?.role == Some(Role::Admin) && caller.check_scope("admin:read").is_ok();
     let is_shown = move |kind: &str| is_admin || FOR_ALL_USERS.iter().any(|one| one.name() == kind);
     let folder = caller.gateway.files.events();
@@ -46,6 +46,16 @@ async fn status(User(caller): User) -> ApiResult {
         "events": events.iter().map(event).collect::<Vec<_>>(),
         "demo": demo::state(&caller.gateway).await,
     }))
+}
+
+/// The status as the gateway's own host sees it, because the page draws the mesh from there.
+async fn own_status(caller: &Caller) -> ApiResult<ClusterStatus> {
+    if let Some(process) = caller.gateway.process
+        && let Ok(status) = caller.client.status_at(process).await
+    {
+        return Ok(status);
+    }
+    Ok(caller.client.status().await?)
 }
 
 /// The origins at which a page may continue if this gateway stops responding.

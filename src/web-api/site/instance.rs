@@ -125,10 +125,6 @@ async fn contact_account(visitor: &Visitor, info: &SiteInfo) -> ApiResult<Option
     Ok(profile.map(|profile| account(&profile, &visitor.base, &pictures)))
 }
 
-fn title<'a>(visitor: &'a Visitor, info: &'a SiteInfo) -> &'a str {
-    info.name().unwrap_or(&visitor.gateway.topology.cluster)
-}
-
 fn description(info: &SiteInfo) -> &str {
     info.get("description").unwrap_or(DESCRIPTION)
 }
@@ -163,7 +159,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
     let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
         "uri": domain::own(&visitor.gateway, base),
-        "title": title(&visitor, &info),
+        "title": visitor.gateway.site_name(&info),
         "short_description": description(&info),
         "description": description(&info),
         "email": contact(&visitor, &info),
@@ -191,7 +187,7 @@ async fn version_2(visitor: Visitor) -> ApiResult {
     let contact_account = contact_account(&visitor, &info).await?;
     json(&json!({
         "domain": domain::own(&visitor.gateway, base),
-        "title": title(&visitor, &info),
+        "title": visitor.gateway.site_name(&info),
         "version": VERSION,
         // Apps that expect a URL here fail on an empty string.
         "source_url": base,

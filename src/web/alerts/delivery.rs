@@ -59,7 +59,7 @@ async fn send(gateway: &Gateway, incident: &Incident, channel: Channel) -> Resul
     let Some(target) = channels.target(channel).await? else { return Ok(()) };
     let info = gateway.info().await;
     let Incident { key, stage, since, updated, observer, .. } = incident;
-    let start = format!("[{}] {}:", info.name().unwrap_or(&gateway.topology.cluster), label(*stage));
+    let start = format!("[{}] {}:", gateway.site_name(&info), label(*stage));
     let subject = format!("{start} {}", problem(incident));
     let mut text = if *stage == Stage::Resolved { subject.clone() } else { format!("{start} {}", incident.text) };
     if *stage == Stage::Resolved && channels.has_failed_since(&target, *since).await {

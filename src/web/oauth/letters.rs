@@ -62,7 +62,7 @@ async fn send(gateway: &Gateway, id: UserId, user: UserId, to: &str, subject: &s
     let Some(config) = &gateway.settings.email else { return Ok(()) };
     let info = gateway.info().await;
     let base = gateway.preferred_base();
-    let site = info.name().unwrap_or(&gateway.topology.cluster);
+    let site = gateway.site_name(&info);
     let locale = Locale::of_account(&gateway.client(), user).await?;
     let subject = locale.translate(subject);
     let body = locale.letter(body);

@@ -117,7 +117,7 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
     let config = gateway.settings.email.as_ref().ok_or_else(|| Retry::of("this host has no [email] table"))?;
     let client = gateway.client();
     let info = gateway.info().await;
-    let site = info.name().unwrap_or(&gateway.topology.cluster);
+    let site = gateway.site_name(&info);
     let sender = Sender { config, outbound: &gateway.outbound, id: task.key(), base };
     // An invite is in the language of its sender.
     let account = match mail {

@@ -29,7 +29,7 @@ use crate::server::status_cache::StatusCache;
 use crate::server::upload_slots::UploadSlots;
 use crate::token::Token;
 use gaggle_base::capability;
-use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::id::{ProcessId, PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::text::TextLimit;
 use gaggle_client::v2::admin_model::SiteInfo;
@@ -75,6 +75,8 @@ pub struct Gateway {
     names: Vec<Arc<str>>,
     pub local_gateways: LocalGateways,
     pub samples: Samples,
+    /// The process that it runs in.
+    pub process: Option<ProcessId>,
     /// Set only in the cluster of `gaggle up --demo`.
     pub demo: Option<DemoFolder>,
     pub(super) accounts: AccountCache,
@@ -114,6 +116,7 @@ impl Gateway {
             local_gateways: LocalGateways::of(&topology),
             samples: Samples::default(),
             demo: None,
+            process: None,
             ip_blocks: IpBlocks::default(),
             tasks: Tracker::new(),
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),
@@ -163,6 +166,15 @@ impl Gateway {
     /// The site's settings and announcements, up to a few seconds old.
     pub async fn info(&self) -> Arc<SiteInfo> {
         self.info.get(async { Box::pin(self.client.read(reads::admin::site())).await }).await
+    }
+
+    /// The name that admins have given the site, or else the cluster's. That of the reference cluster is no title.
+    pub fn site_name<'a>(&'a self, info: &'a SiteInfo) -> &'a str {
+        match (info.name(), self.topology.cluster.as_str()) {
+            (Some(name), _) => name,
+            (None, "lenss") => "Gaggle",
+            (None, cluster) => cluster,
+        }
     }
 
     /// The number of local accounts that are suspended or deleted, up to a few seconds old.

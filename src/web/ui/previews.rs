@@ -140,7 +140,8 @@ impl Shown {
 }
 
 async fn site_name(caller: &Caller) -> String {
-    caller.gateway.info().await.name().unwrap_or(&caller.gateway.topology.cluster).to_owned()
+    let info = caller.gateway.info().await;
+    caller.gateway.site_name(&info).to_owned()
 }
 
 async fn profile(caller: &Caller, name: String) -> ApiResult<(Profile, Value)> {

@@ -60,7 +60,7 @@ fn check_site([ann, ..]: &[App; 4], anonymous: &App) {
     {
         assert_eq!(call(ann, "PATCH", "gaggle/admin/site", form).status, 422, "{form:.40}");
     }
-    assert_eq!(anonymous.get("/api/v1/instance")["title"], "lenss", "a rejected request changes nothing");
+    assert_eq!(anonymous.get("/api/v1/instance")["title"], "Gaggle", "a rejected request changes nothing");
     assert_eq!(call(anonymous, "GET", "v1/instance/terms_of_service", "").status, 404);
     let form = "name=Pond&about=<b>&rules=Be+kind%0D%0A%0D%0ANo+spam&contact_account=ann&terms_of_service=Honk";
     ok(ann, "PATCH", "gaggle/admin/site", form);

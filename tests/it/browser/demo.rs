@@ -6,6 +6,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::{Driver, Page};
+use crate::federation::until;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;
@@ -75,8 +76,22 @@ fn check_cut_link(page: &Page) {
     press(page, "restore lenss1,lenss3");
 }
 
+/// Each gateway shows the view of its own host, wherever the director is.
+fn check_views(page: &Page, gateway: &str, isolated: &str) {
+    let cookies = page.send("/goog/cdp/execute", &json!({"cmd": "Network.getCookies", "params": {}}));
+    let token = text(&cookies["cookies"][0]["value"]);
+    for origin in App::at(vec![gateway.to_owned()], "").get("/api/gaggle/gateways").as_array().unwrap() {
+        let app = App::at(vec![text(origin).trim_start_matches("http://").to_owned()], &token);
+        until(true, || {
+            let status = app.get("/api/gaggle/status");
+            let is_on_this_side = |host: &Value| (host["name"] == isolated) == (status["served_by"] == isolated);
+            status["hosts"].as_array().unwrap().iter().all(|host| host["up"] == is_on_this_side(host))
+        });
+    }
+}
+
 /// Each side has only its own posts, and then both have all.
-fn check_partition(page: &Page) {
+fn check_partition(page: &Page, gateway: &str) {
     press(page, "isolate lenss1");
     for host in ["lenss1", "lenss4"] {
         shows(page, &format!("[data-side={host}] ol"), &format!("^(Post [0-9]+ via {host}){{3,}}$"));
@@ -84,6 +99,7 @@ fn check_partition(page: &Page) {
     shows(page, ".host.unreachable", "unreachable from here.*primary");
     page.wait_until("document.querySelectorAll('.ways .cross').length === 2 && !document.querySelector('.forwards')");
     page.check_accessibility("partition");
+    check_views(page, gateway, "lenss1");
     press(page, "reconnect lenss1");
     shows(page, ".partition", "^Merged.*Posts on lenss1: (.+)Posts on lenss4: \\1$");
 }
@@ -133,7 +149,7 @@ fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     press(&page, "start lenss1");
     shows(&page, "[data-outcome]", "caught up.*[1-9][0-9,]* missed.*elected primary on lenss1");
     check_cut_link(&page);
-    check_partition(&page);
+    check_partition(&page, link.split('/').next().unwrap());
     shows(&page, "[data-outcome]", "caught up");
     let checked = "Number(document.querySelector('[data-count=checked]').textContent.replaceAll(',', ''))";
     page.wait_until(&format!("{checked} > {} + 30", page.ask(&format!("return {checked}"))));

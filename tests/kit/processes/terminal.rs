@@ -58,6 +58,22 @@ impl Terminal {
         self.text.drain(..end);
     }
 
+    /// Waits until this text is shown, in whatever colours.
+    pub async fn shows_in_any_colour(&mut self, text: &str) {
+        loop {
+            let mut parts = self.text.split("\u{1b}[");
+            let mut plain = parts.next().unwrap().to_owned();
+            plain.extend(parts.map(|part| part.split_once(char::is_alphabetic).map_or("", |(_, rest)| rest)));
+            if let Some((_, rest)) = plain.split_once(text) {
+                self.text = rest.to_owned();
+                return;
+            }
+            let bytes = timeout(PATIENCE, self.shown.recv()).await;
+            let bytes = bytes.unwrap_or_else(|_| panic!("{text} is not shown: {plain:?}")).expect("a screen");
+            self.text.push_str(&String::from_utf8_lossy(&bytes));
+        }
+    }
+
     pub fn types(&mut self, text: &str) {
         self.keys.write_all(text.as_bytes()).unwrap();
     }

@@ -10,10 +10,14 @@ use crate::core::io::{Output, Outputs};
 use crate::wire::events::{Event, EventKind};
 use crate::wire::heartbeat::{Duty, Life};
 use gaggle_base::id::{HostId, ProcessId};
+use gaggle_base::limits;
+use gaggle_base::time::Instant;
 
 /// The state at the last comparison.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Transitions {
+    /// Until then no host counts as down, because processes that start together on a busy machine miss heartbeats.
+    settled_at: Instant,
     duties: Vec<Duty>,
     /// Whether each host is up. A host is added when it is first up, so that starting a cluster records no outage.
     hosts: BTreeMap<HostId, bool>,
@@ -21,8 +25,20 @@ pub(crate) struct Transitions {
 }
 
 impl Transitions {
+    pub(crate) fn new(now: Instant) -> Self {
+        let settled_at = now + limits::JOINT_START_WAIT;
+        Self { settled_at, duties: Vec::new(), hosts: BTreeMap::new(), running: BTreeSet::new() }
+    }
+
     /// Records what has changed. `duties` are those that this process holds now.
-    pub(crate) fn record(&mut self, me: ProcessId, duties: Vec<Duty>, members: &Membership, out: &mut Outputs) {
+    pub(crate) fn record(
+        &mut self,
+        now: Instant,
+        me: ProcessId,
+        duties: Vec<Duty>,
+        members: &Membership,
+        out: &mut Outputs,
+    ) {
         for duty in duties.iter().filter(|duty| !self.duties.contains(duty)) {
             let title = match duty {
                 Duty::Serve => "primary",
@@ -40,7 +56,7 @@ impl Transitions {
         };
         for view in members.views() {
             let host = view.record.host;
-            if !view.up && !self.hosts.contains_key(&host) {
+            if !view.up && (now < self.settled_at || !self.hosts.contains_key(&host)) {
                 continue;
             }
             match (self.hosts.insert(host, view.up), view.up) {

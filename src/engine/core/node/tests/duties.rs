@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::core::testing::{config, pair, two_hosts};
+use crate::wire::events::EventKind;
 use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
 use crate::wire::heartbeat::{Heartbeat, Pulse};
 use gaggle_base::build;
@@ -20,6 +21,8 @@ struct TwoNodes {
     running: Vec<usize>,
     epoch: u64,
     ms: u64,
+    /// What the recorded outages say.
+    outages: Vec<String>,
 }
 
 impl TwoNodes {
@@ -34,6 +37,7 @@ impl TwoNodes {
             running: vec![0, 1],
             epoch: 0,
             ms: 0,
+            outages: Vec::new(),
         }
     }
 
@@ -66,6 +70,8 @@ impl TwoNodes {
                 inputs.push((Self::place(to), Input::Heartbeat { from, heartbeat }));
             } else if let Output::Pulse { to, pulse } = output {
                 inputs.push((Self::place(to), Input::Pulse { from, boot_id: 1, pulse }));
+            } else if let Output::Record(event) = output {
+                self.outages.extend((event.kind == EventKind::Outage).then_some(event.found));
             } else if output == Output::TakeEpoch {
                 self.epoch += 1;
                 let state = store_state(self.epoch, Some(Origin { host, incarnation: 1 }));
@@ -453,4 +459,18 @@ fn a_host_is_down_150_ms_after_its_last_pulse_and_up_with_the_next() {
     assert_eq!(is_up, [true, false]);
     two.handle(1, pulse(1_001));
     assert!(two.nodes[1].members.is_up(host));
+}
+
+#[test]
+fn a_stall_in_the_first_seconds_is_no_outage_unless_it_lasts() {
+    for (start_ms, stall_ms, outages) in [(0, 4_000, 0), (0, 9_000, 1), (8_000, 4_000, 1)] {
+        let mut two = TwoNodes::of(&two_hosts());
+        [0, 1].into_iter().for_each(|who| two.connect(who));
+        two.run(3_000 + start_ms, &[0, 1]);
+        two.run(stall_ms, &[0]);
+        assert!(two.nodes[0].members.views().any(|view| !view.up));
+        two.run(20_000, &[0, 1]);
+        let recorded = two.outages.iter().filter(|found| found.starts_with("b is down")).count();
+        assert_eq!(recorded, outages, "{:?}", two.outages);
+    }
 }
