@@ -462,7 +462,18 @@ async fn a_data_folder_and_an_export_of_version_16_keep_their_long_post() {
     }
 }
 
-const FEDERATING: [&str; 4] = ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt", "host-83fa67d8.txt"];
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_and_an_export_of_version_17_keep_their_late_edit() {
+    let mut opened = unpack("host-version-17.txt");
+    start(&mut opened).await;
+    check_club(&opened).await;
+    for cluster in [opened, import_whole("host-version-17.txt").await] {
+        assert!(cluster.gaggle(&["export"]).await.out.contains("late edit"));
+    }
+}
+
+const FEDERATING: [&str; 5] =
+    ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt", "host-83fa67d8.txt", "host-8beed278.txt"];
 
 /// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.
 async fn check_federation(cluster: &Cluster) {

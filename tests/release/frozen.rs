@@ -84,6 +84,11 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-16-federation.txt", "7f4d2391b94b35814e112374cdf1050f78af6d782078a094bbdfb6dfa56468f8"),
     ("wire-16-texts.txt", "6a516b075f474c72d4d071cc01c79d52c24cb2b2ccdff40c8d582232fcc55219"),
     ("host-version-16.txt", "517aadc2a750649f5520224f2ff0ab578741d229501bb9bbee35d037c65e28fe"),
+    ("host-8beed278.txt", "03846bdb268372f21d6c4ea1988bbcd8edc52cfd65adf01bf64e4fc79ada66bc"),
+    ("site-8beed278.txt", "4a450e2c1fbb23d1c9bc3f55eb5d4af39ee7e13784177bb340fada6de8ff5344"),
+    ("responses-8beed278.txt", "fffe43109c6b312edfcad28b027e854c6ee183fdbb74a5933d94ddaf1112375d"),
+    ("wire-17-acts.txt", "9b984916b53358532c32d1d96e2697ee7032652420f72c6c3c857604097c2be9"),
+    ("host-version-17.txt", "3deb3c26997fe9080b2a5438b1a3aca72dba69fff8272b079b0d197db99f58ba"),
 ];
 
 #[test]

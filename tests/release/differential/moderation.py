@@ -84,17 +84,16 @@ def establish(site):
 
 def populate(site):
     site.sign_up([*STRANGERS, "newcomer", *SANCTIONED])
-    # Release 83fa67d8 misjudges these three: it delivers the advertisement, and holds the date and the videos.
+    # Of these three, only the advertisement is a wave. On the site of release 83fa67d8, only the other two are.
     advertisement = "My mentor doubled my savings in one week with his trading plan, text him on 555 0142"
     mention(site, STRANGERS, [*MEMBERS, "bob"], advertisement)
+    name_case(site, "advertisement", posts=len(STRANGERS))
     date = "The rehearsal has moved to 2027-03-09 18:30, in the small hall"
     mention(site, ["newcomer"] * 6, MEMBERS, date, "direct")
-    name_case(site, "date")
     for number, (member, stranger) in enumerate(zip(MEMBERS, STRANGERS, strict=False)):
         question = site.call(member, post("What are you listening to?"))
         reply = post(f"@{member} this one https://video.example/watch?v=song{number}")
         site.call(stranger, f"{reply}&in_reply_to_id={question['id']}")
-    name_case(site, "videos")
 
     mention(site, STRANGERS[:6], ["bob"], "You have won a prize, claim it before midnight at https://prize.example/you")
     name_case(site, "prize")
@@ -115,7 +114,7 @@ READS = [
     ("moderator", f"GET {CASES}"),
     *(
         ("moderator", f"GET gaggle/admin/waves/{{{case}}}{part}")
-        for case in ("date", "videos", "prize", "pills", "choir")
+        for case in ("advertisement", "prize", "pills", "choir")
         for part in ("", "/senders")
     ),
     *(
@@ -131,7 +130,7 @@ READS = [
 ]
 # What the earlier release began is decided after the upgrade.
 SEQUENCES = """
-moderator POST gaggle/admin/waves/{date}/dismiss
+moderator POST gaggle/admin/waves/{advertisement}/dismiss
 singer1 GET v1/notifications
 singer1 GET v1/conversations
 singer2 POST v1/notifications/requests/{stranger2.id}/accept
