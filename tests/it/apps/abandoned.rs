@@ -180,8 +180,8 @@ async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_
     let [ann, bob] = &users;
     let neighbour = App::register(vec![site.gateway("A").to_string()], "cy");
     for number in 0..std::env::var("GAGGLE_IT_TRIES").map_or(1, |tries| tries.parse().unwrap()) {
-        let own = ann.post("first");
-        let liked = neighbour.post("likeable");
+        let own = ann.post(&format!("first {number}"));
+        let liked = neighbour.post(&format!("likeable {number}"));
         converged(&site).await;
         let mut connections = Vec::new();
         for _ in 0..3 {
@@ -203,7 +203,7 @@ async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_
         nft(&drop_all(&[format!("udp sport != {others} udp dport {others}")]));
         site.running["A"].signal(Signal::CONT);
         act(&at(&site, "A", bob), &status(&liked, "/favourite"));
-        let seen = text(&neighbour.get("/api/v1/notifications")[0]["id"]);
+        let seen = neighbour.get("/api/v1/notifications");
         let mut statuses = Vec::new();
         for connection in &mut connections {
             statuses.push(connection.status().await);
@@ -213,8 +213,10 @@ async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_
 
         check_block_holds(&site, &users, &post, number).await;
         assert_eq!(ann.get(&status(&own, ""))["content"], "<p>last</p>");
-        let news = neighbour.get(&format!("/api/v1/notifications?since_id={seen}"));
-        assert_eq!(json!([news[0]["type"], news[0]["status"]["id"]]), json!(["favourite", liked["id"]]));
+        let news = neighbour.get(&format!("/api/v1/notifications?since_id={}", text(&seen[0]["id"])));
+        let polled = [&seen, &news].into_iter().flat_map(|page| page.as_array().unwrap());
+        let is_late_like = |one: &&Value| one["account"]["id"] == ann.id && one["status"]["id"] == liked["id"];
+        assert_eq!(polled.filter(is_late_like).count(), 1, "{seen} {news}");
     }
 }
 
