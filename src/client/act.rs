@@ -39,7 +39,10 @@ pub struct AppRequest {
     pub(crate) sender: Arc<dyn Sender>,
     /// The earliest time at which the user can have acted.
     pub(crate) acted_at: Instant,
-    /// The date of a write that was acknowledged before that. A fast clock on any host can put it in the future.
+    /// The earliest time at which its writes may take effect.
+    pub(crate) effect_from: Instant,
+    pub(crate) read_at: Instant,
+    /// The date of a write that was acknowledged before `acted_at`. A fast clock on any host can put it in the future.
     pub(crate) previous: Wall,
     timing: Timing,
     /// The writes of the requests that it has waited for.
@@ -63,7 +66,23 @@ struct Key {
 impl AppRequest {
     /// An act without a key.
     pub fn new(sender: Arc<dyn Sender>, acted_at: Instant, timing: Timing, follows: Option<Predecessors>) -> Self {
-        Self { sender, acted_at, previous: Wall(0), timing, follows, key: None, has_written: AtomicBool::new(false) }
+        Self {
+            sender,
+            acted_at,
+            effect_from: acted_at,
+            read_at: Instant::now(),
+            previous: Wall(0),
+            timing,
+            follows,
+            key: None,
+            has_written: AtomicBool::new(false),
+        }
+    }
+
+    /// The same act, whose writes take effect at this time at the earliest, even if its user may have acted before.
+    #[must_use]
+    pub fn not_before(self, effect_from: Instant) -> Self {
+        Self { effect_from, ..self }
     }
 
     /// The same act, which follows its user's write with this date, whatever the clocks say.

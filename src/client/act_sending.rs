@@ -8,6 +8,7 @@ use crate::barrier::Barrier;
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::wire::client::{RequestBody, Response};
 
 impl Client {
@@ -28,9 +29,12 @@ impl Client {
         }
         loop {
             let sent = Instant::now();
-            let mut terms = attempts.terms(self.time(), act.acted_at.elapsed(), is_waiting);
+            let now = self.time();
+            let date = |at: Instant| Wall(now.0.saturating_sub(micros(at.elapsed())));
+            let mut terms = attempts.terms(now, act.acted_at.elapsed(), is_waiting);
             terms.acted_at = terms.acted_at.map(|at| at.max(act.previous));
-            terms.effect_at = terms.effect_at.map(|at| at.max(act.previous));
+            terms.effect_at = terms.effect_at.map(|at| at.max(act.previous).max(date(act.effect_from)));
+            terms.read_at = terms.effect_at.map(|_| date(act.read_at));
             terms.follows = act.follows;
             terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
             terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);

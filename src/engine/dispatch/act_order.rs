@@ -9,11 +9,16 @@
 //! 3. Otherwise such an act may still exist at another host. A write that is displaced beyond its `not_after` therefore
 //!    returns to its gateway with [`Reason::LeaseExpired`]. Only the gateway knows whether the app still waits.
 //! 4. If the request was late, its host may have been away and may lack such an act for any length of time. So the effect of
-//!    the write is [placed](place) at the request's arrival, although its entry follows all others in the log.
+//!    the write is [placed](place) at the request's arrival, although its entry follows all others in the log. A host that has
+//!    heard from all others since the request was read has no need for that.
 
-use crate::replica::keys::Timestamp;
+use crate::replica::keys::{self, Timestamp};
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, Source};
 use crate::social::posts::backdate::NextEntry;
+use crate::social::tables::item::Item;
+use crate::social::tables::policy::{Declared, Flag};
+use crate::social::tables::topic::Topic;
 use crate::social::tables::{backdated, calendar, posts, records};
 use crate::social::{dated, dates};
 use gaggle_base::capability;
@@ -21,7 +26,9 @@ use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{Origin, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
-use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::act::{ActTerms, Attempt};
 
 /// The timestamps that are tried for the effect of a late act.
@@ -34,7 +41,7 @@ const PLACES_MAX: usize = 256;
 pub(crate) fn stamps(wall: Wall, writes: impl DoubleEndedIterator<Item = Option<ActTerms>>) -> Vec<Wall> {
     let mut next = wall;
     let mut stamps = Vec::from_iter(writes.rev().map(|terms| {
-        let Some(ActTerms { sent_at: Some(sent_at), not_after: Some(end), acted_at, follows, attempt, .. }) = terms
+        let Some(terms @ ActTerms { sent_at: Some(sent_at), not_after: Some(end), follows, attempt, .. }) = terms
         else {
             return next;
         };
@@ -45,6 +52,7 @@ pub(crate) fn stamps(wall: Wall, writes: impl DoubleEndedIterator<Item = Option<
         // After a failover, an act is older than the writes before it.
         next = if attempt == Attempt::First { sent_at } else { next };
         // The act that it follows may have been stamped after this one began.
+        let acted_at = terms.acted_at.map(|at| terms.effect_at.unwrap_or(at));
         acted_at.filter(|_| follows.is_none()).map_or(sent_at, |at| at.min(sent_at))
     }));
     stamps.reverse();
@@ -70,7 +78,8 @@ pub(super) fn check(
 
 /// The earlier timestamp at which a late act of `owner` takes effect, if that of its entry is too late.
 ///
-/// It follows the writes on the same thing that this host holds: [`check`] has found that it undoes no later one.
+/// It follows the writes on the same thing that this host holds, since [`check`] has found that it undoes no later one, and
+/// those whose meaning it would change.
 pub(super) fn place(
     cx: Context<'_>,
     terms: &ActTerms,
@@ -79,7 +88,7 @@ pub(super) fn place(
     payload: &Payload,
 ) -> Option<Hlc> {
     let effect_at = terms.effect_at?;
-    if cx.version < capability::LATE_ACTS || cx.rules.source != Source::Door || !can_undo(payload) {
+    if cx.version < capability::LATE_ACTS || cx.rules.source != Source::Door || !may_be_placed(payload) {
         return None;
     }
     // While timestamps are far ahead of the clock, the time of arrival would precede much that has happened before it.
@@ -89,7 +98,8 @@ pub(super) fn place(
     }
 
     let arrival = calendar.floor(effect_at);
-    let last = dated::predecessors(cx.rows, owner, payload).into_iter().map(|at| at.hlc).fold(arrival, Hlc::max);
+    let earlier = dated::predecessors(cx.rows, owner, payload).into_iter();
+    let last = earlier.chain(newest_related(cx.rows, owner, payload, arrival)).map(|at| at.hlc).fold(arrival, Hlc::max);
     // A timestamp in this host's lane may belong to another of its entries.
     let is_free = |hlc: &Hlc| {
         hlc.0 % u64::from(Origin::LANES) != u64::from(entry.origin.lane())
@@ -99,10 +109,36 @@ pub(super) fn place(
     (free.wall() < entry.hlc.wall()).then_some(free)
 }
 
-/// Whether a write replaces others by its timestamp. The writes of a scheduled post have an order of their own.
-fn can_undo(payload: &Payload) -> bool {
-    if let Payload::Record(record) = payload {
-        return !record.collection.is_scheduled();
+/// The last version of the post that a record is about, or the last follow since `arrival` that a lock would turn into a
+/// request.
+fn newest_related(rows: &dyn Rows, owner: UserId, payload: &Payload, arrival: Hlc) -> Option<Timestamp> {
+    let Payload::Record(record) = payload else { return None };
+    if let RecordKey::Post(post) = &record.key {
+        let row = posts::request(rows, post)?;
+        let edits = row.revisions.iter().map(|edit| &edit.entry);
+        return row.entries.iter().take(1).chain(edits).map(|entry| entry.timestamp()).max();
+    }
+    if record.collection != Collection::Locked || record.value != Value::On {
+        return None;
+    }
+
+    let inbox = Topic::Inbox(owner).key();
+    let from = [&inbox[..], &keys::timestamp_of(arrival)].concat();
+    let is_follow =
+        |item: &Item| item.kind == Kind::Record && Collection::of_key(&item.subject) == Some(Collection::Follow);
+    let mut newest = None;
+    rows.descend(Table::Topics, &from, &keys::end(&inbox), &mut |key, value| {
+        newest = Item::parse(Table::Topics, key, value).filter(is_follow);
+        if newest.is_some() { Walk::Stop } else { Walk::On }
+    });
+    newest.map(|item| item.timestamp)
+}
+
+/// Whether a write that replaces others by its timestamp may take effect before entries that this host holds. The writes
+/// of a scheduled post have an order of their own, and a revocation must end every code that exists.
+fn may_be_placed(payload: &Payload) -> bool {
+    if let Payload::Record(Record { collection, .. }) = payload {
+        return !collection.is_scheduled() && !collection.has(Flag::Credential);
     }
     matches!(payload, Payload::Revision(revision) if !revision.change.is_delete())
 }

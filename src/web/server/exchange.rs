@@ -151,7 +151,10 @@ impl Exchange {
             Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, *arrived),
             Some(_) => (Timing::Prompt, *arrived),
         };
-        let act = |follows| AppRequest::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows);
+        let effect_from = if subject.as_ref().is_some_and(|subject| subject.is_follow) { *arrived } else { acted_at };
+        let act = |follows| {
+            AppRequest::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows).not_before(effect_from)
+        };
         let Some((ticket, subject)) = self.app.ticket.get().zip(subject.clone()) else { return act(None) };
         if is_abandoned {
             ticket.abandon();

@@ -13,6 +13,8 @@ pub(super) struct Subject {
     pub(super) thing: String,
     /// The items that the request names. If there are none, it may change all of them.
     items: BTreeSet<String>,
+    /// Whether it follows an account. Its sender would gain from an earlier date, which could precede a lock.
+    pub(super) is_follow: bool,
     /// The parameters of a request that an earlier one [may save](super::exchange::Batch) along with its own.
     pub(super) mergeable: Option<Input>,
 }
@@ -29,7 +31,8 @@ impl Subject {
             ["statuses" | "tags", id, toggle] => format!("{id}/{}", toggle.trim_start_matches("un")),
             _ => segments.iter().copied().find(is_id).map_or_else(|| segments.join("/"), str::to_owned),
         };
-        let mut subject = Self { thing, ..Self::default() };
+        let mut subject =
+            Self { thing, is_follow: matches!(segments[..], ["accounts", _, "follow"]), ..Self::default() };
         let names = item_parameters(&segments);
         if segments == ["markers"] {
             subject.mergeable = Some(Box::pin(Input::peek(parts, body)).await);

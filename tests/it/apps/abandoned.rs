@@ -104,6 +104,12 @@ fn drop_all(packets: &[String]) -> String {
     Vec::from_iter(packets.iter().map(|rule| format!("add rule inet plug cut {rule} drop"))).join("; ")
 }
 
+/// Drops what any gateway sends to the other hosts.
+fn keep_gateways_at_a(site: &Site) {
+    let others = format!("{{ {}, {} }}", site.address("B").port(), site.address("C").port());
+    nft(&drop_all(&[format!("udp sport != {others} udp dport {others}")]));
+}
+
 /// A kept-alive connection whose round trips have taken 200 ms, because only its data has carried acknowledgements.
 async fn distant_connection(user: &App) -> Connection {
     nft(&format!("{CHAIN}; add rule inet plug cut ip saddr {PHONE} tcp flags == ack drop"));
@@ -199,8 +205,7 @@ async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_
         at(&site, "B", ann).call("PUT", &status(&own, ""), "", &json!({"status": "last"}));
 
         // A resumes without its peers, also for its gateway, and its log advances while the requests wait for them.
-        let others = format!("{{ {}, {} }}", site.address("B").port(), site.address("C").port());
-        nft(&drop_all(&[format!("udp sport != {others} udp dport {others}")]));
+        keep_gateways_at_a(&site);
         site.running["A"].signal(Signal::CONT);
         act(&at(&site, "A", bob), &status(&liked, "/favourite"));
         let seen = neighbour.get("/api/v1/notifications");
@@ -218,6 +223,54 @@ async fn a_late_request_at_a_host_that_is_slow_to_find_its_peers_loses_to_later_
         let is_late_like = |one: &&Value| one["account"]["id"] == ann.id && one["status"]["id"] == liked["id"];
         assert_eq!(polled.filter(is_late_like).count(), 1, "{seen} {news}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs nft and a network namespace"]
+async fn a_follow_that_is_abandoned_on_an_old_connection_does_not_precede_a_lock() {
+    if !enter_namespace() {
+        return;
+    }
+    let (site, [ann, bob]) = cluster(&ALL, ["ann", "bob"]).await;
+    let mut old = distant_connection(&bob).await;
+    nft(&format!("{CHAIN}; {}", drop_all(&between_hosts(&site))));
+    let elsewhere = at(&site, "B", &ann);
+    elsewhere.call("PATCH", "/api/v1/accounts/update_credentials", "", &json!({"locked": true}));
+    let post = elsewhere.call("POST", "/api/v1/statuses", "", &json!({"status": "secret", "visibility": "private"}));
+
+    keep_gateways_at_a(&site);
+    old.post(&account(&ann, "follow")).await;
+    old.close_once_read().await;
+    let follows = async || (relationship(&at(&site, "A", &bob), &ann)["following"] == true).then_some(()).ok_or("no");
+    eventually("the follow at the host that lacks the lock", follows).await;
+    nft("flush table inet plug");
+    converged(&site).await;
+    assert_eq!(relationship(&bob, &ann)["requested"], true);
+    assert_eq!(bob.ask("GET", &status(&post, ""), "").0, 404);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
+async fn a_late_boost_at_a_host_that_has_caught_up_is_the_newest_item() {
+    let (site, [ann, bob]) = cluster(&ALL, ["ann", "bob"]).await;
+    let reader = at(&site, "B", &ann);
+    let cy = App::register(vec![site.gateway("B").to_string()], "cy");
+    let boosted = cy.post("boost me");
+    act(&reader, &account(&bob, "follow"));
+    converged(&site).await;
+    let mut connection = Connection::kept_alive(LOCAL, &bob).await;
+
+    site.running["A"].signal(Signal::STOP);
+    sleep(Duration::from_millis(50)).await;
+    connection.post(&status(&boosted, "/reblog")).await;
+    sleep(Duration::from_secs(3)).await;
+    let top = reader.post("meanwhile");
+    site.running["A"].signal(Signal::CONT);
+    assert_eq!(connection.status().await, 200);
+
+    converged(&site).await;
+    let newer = reader.get(&format!("/api/v1/timelines/home?min_id={}", text(&top["id"])));
+    assert_eq!(newer[0]["reblog"]["id"], boosted["id"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -9,7 +9,7 @@ use crate::dispatch::query::{is_for_operators, reads_secrets};
 use crate::service::feed::StreamStep;
 use crate::service::query::{Answer, Question};
 use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame};
-use crate::wire::heartbeat::Fitness;
+use crate::wire::heartbeat::{Fitness, HostView};
 use crate::wire::peer::PeerMessage;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -127,6 +127,7 @@ impl Node {
             return Err(behind);
         }
         let is_cut_off = self.members.views().filter(|view| view.up).count() + 1 < self.config.topology.hosts.len();
+        let terms = terms.map(|terms| self.without_needless_backdating(terms));
         let Some(primary) = self.serving.open_primary() else { return Err(self.not_serving()) };
         if is_registration {
             self.sessions.register(now.mono, client)?;
@@ -137,6 +138,18 @@ impl Node {
         guess.map_or(Ok(()), |password| self.sessions.count_second_factor_attempt(now.mono, password))?;
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request, terms }, out);
         Ok(())
+    }
+
+    /// The terms of a late act, which needs no earlier timestamp if this host has every act that could conflict with it.
+    fn without_needless_backdating(&mut self, mut terms: ActTerms) -> ActTerms {
+        let (Some(read_at), Some(primary)) = (terms.read_at, self.serving.primary()) else { return terms };
+        let held = &primary.store_state().vector;
+        let is_complete =
+            |view: &&HostView| view.is_ready() && view.record.wall > read_at && held.covers(&view.record.vector);
+        if self.members.views().filter(is_complete).count() + 1 >= self.config.topology.hosts.len() {
+            terms.effect_at = None;
+        }
+        terms
     }
 
     /// Rejects a token or cursor that is far longer than any vector of this cluster.

@@ -10,24 +10,28 @@ use gaggle_protocol::model::users::access::{AppSlot, EmailAddress, InviteTerms, 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Device, Id, Toggle, Owner(ANY), Local)
         .verb("add", "added")
-        .flags(&[KeepsHistory])
+        .flags(&[KeepsHistory, Credential])
         .counts(index_device),
-    declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local).verb("offer", "offered"),
+    declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local).verb("offer", "offered").flags(&[Credential]),
     declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local).verb("name", "named"),
-    declare(Collection::Password, Own, Text(32), Owner(ANY), Secret).verb("set", "set").flags(&[PrecedesAccount]),
-    declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret).verb("set", "set").flags(&[Revocable]),
+    declare(Collection::Password, Own, Text(32), Owner(ANY), Secret)
+        .verb("set", "set")
+        .flags(&[PrecedesAccount, Credential]),
+    declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret)
+        .verb("set", "set")
+        .flags(&[Revocable, Credential]),
     declare(Collection::EmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
         .verb("set", "set")
-        .flags(&[Revocable])
+        .flags(&[Revocable, Credential])
         .admission(admit_address)
         .counts(index_address),
     declare(Collection::NewEmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
         .verb("set", "set")
-        .flags(&[Revocable])
+        .flags(&[Revocable, Credential])
         .admission(admit_address),
     declare(Collection::Invite, Id, Text(20), Operators, Local)
         .verb("invite", "invited")
-        .flags(&[ForModerators])
+        .flags(&[ForModerators, Credential])
         .admission(admit_invite),
     declare(Collection::InviteTerms, Id, typed::<InviteTerms>(), Operators, Cluster)
         .verb("invite", "invited")

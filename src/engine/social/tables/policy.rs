@@ -102,6 +102,8 @@ pub enum Flag {
     KeepsHistory,
     /// A lockout or the deletion of the account ends its values without overwriting them.
     Revocable,
+    /// It grants or revokes access, and its timestamp decides which other credentials it ends.
+    Credential,
     /// Its old values must leave the store even if that saves no space, as those of every [`Access::Secret`] do.
     Erased,
     /// Compaction removes each of its writes after `TRANSIENT_LIFETIME`, even the last one.

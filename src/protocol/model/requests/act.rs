@@ -60,6 +60,10 @@ pub struct ActTerms {
     #[n(8)]
     #[doc(hidden)]
     pub effect_at: Option<Wall>,
+    /// When the gateway read the request. A host that has all that the others held after that ignores `effect_at`.
+    #[n(9)]
+    #[doc(hidden)]
+    pub read_at: Option<Wall>,
 }
 
 /// The entries of consecutive acts on one thing.

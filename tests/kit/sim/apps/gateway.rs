@@ -109,6 +109,7 @@ pub(super) struct HttpRequest {
     id: RequestId,
     step: Step,
     arrived_at: u64,
+    read_at: u64,
     attempts: Attempts,
     /// See [`World::act_terms`].
     terms: Option<(ActTerms, u64)>,
@@ -206,6 +207,7 @@ impl World {
             id,
             step,
             arrived_at: self.clock,
+            read_at: self.clock,
             attempts: Attempts::new(timing),
             terms: None,
             follows: None,
@@ -226,6 +228,7 @@ impl World {
     /// Lets a request lie unread and wait for its host, while its user may undo it at another gateway.
     fn delay_request(&mut self, request: u64) {
         let unread = self.apps.dice.between(UNREAD.0, UNREAD.1);
+        self.http_request(request).read_at += unread;
         let HttpRequest { act, attempts, .. } = *self.http_request(request);
         let wait = micros(attempts.catch_up_wait(Duration::from_micros(unread), || true));
         self.after(unread + wait, Event::App(AppEvent::Retry { request, number: 0 }));
@@ -312,9 +315,9 @@ impl World {
         let mut delay = self.apps.dice.between(100, 1_000) + if host == gateway { 0 } else { self.faults.distance };
         let input = if matches!(step, Step::Write) {
             let (terms, not_after) = self.act_terms(request);
-            let late_since = self.late_since(request, &terms);
+            let unread = self.unread(request, &terms);
             let terms = self.with_late_mutant(terms);
-            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, late_since, is_abandoned };
+            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, unread, is_abandoned };
             self.history.apps.acts[act].attempts.push(sent);
             if self.faults.active && self.apps.dice.chance(DELAYED) {
                 delay += self.apps.dice.between(DELAY.0, DELAY.1);
@@ -369,6 +372,7 @@ impl World {
         let mut new = found.attempts.terms(Wall(now), age, || !found.is_abandoned);
         new.is_keyed = found.id.as_str().starts_with(KEYED_PREFIX);
         new.follows = found.follows;
+        new.read_at = new.effect_at.map(|at| Wall(at.0 + (found.read_at - found.arrived_at)));
         let end = self.clock + (new.not_after.unwrap().0 - now);
         let (mut terms, end) = *self.http_request(request).terms.get_or_insert((new, end));
         terms.not_after.take_if(|_| self.has_bug(AppBug::NoLease));
@@ -378,11 +382,11 @@ impl World {
         (terms, end)
     }
 
-    /// When a late request has arrived, if its write must take effect then.
-    fn late_since(&self, request: u64, terms: &ActTerms) -> Option<u64> {
-        let HttpRequest { host, arrived_at, .. } = self.apps.requests[&request];
+    /// When a late request has arrived and was read, if its write must lose to the acts between.
+    fn unread(&self, request: u64, terms: &ActTerms) -> Option<(u64, u64)> {
+        let HttpRequest { host, arrived_at, read_at, .. } = self.apps.requests[&request];
         let is_upgraded = self.disks[host].version() >= capability::LATE_ACTS;
-        (terms.effect_at.is_some() && terms.follows.is_none() && is_upgraded).then_some(arrived_at)
+        (terms.effect_at.is_some() && terms.follows.is_none() && is_upgraded).then_some((arrived_at, read_at))
     }
 
     fn with_late_mutant(&self, mut terms: ActTerms) -> ActTerms {

@@ -6,8 +6,8 @@ use crate::service::tests::{Host, key, user};
 use crate::service::write::{Write, WriteOutcome};
 use crate::social::context::Source;
 use crate::social::tables::follows::Follows;
-use crate::social::tables::given_id;
 use crate::social::tables::view::View;
+use crate::social::tables::{given_id, posts, records};
 use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::limits;
@@ -259,4 +259,30 @@ fn a_late_act_notifies_at_the_top_and_under_one_id() {
     let events = host.events(BOB, Scope::All, StreamKind::Notifications, &since);
     let [StreamEvent::Notification { notification, .. }] = &events[..] else { panic!("{events:?}") };
     assert_eq!(notification.timestamp, found[0].timestamp);
+}
+
+#[test]
+fn a_late_lock_leaves_the_followers_that_its_host_has_accepted() {
+    let [mut host, _] = returning(limits::VERSION_17);
+    perform(&mut host, key(CAT), "follow", Action::Operations(vec![Operation::follow("ann")])).unwrap();
+    host.wall = Wall(6 * SECOND);
+    act(&mut host, "lock", late(1, 6), Operation::set_own(Collection::Locked, Value::On)).unwrap();
+    assert_eq!(Follows::new(View::of_all(&host.rows)).state(user(CAT), user(ANN)), FollowState::Following);
+}
+
+#[test]
+fn a_late_act_precedes_neither_its_post_nor_what_a_credential_revokes() {
+    let [mut host, _] = returning(limits::VERSION_17);
+    let liked = PostId { author: user(BOB), request: "meanwhile".parse().unwrap() };
+    let (posted, _) = posts::find(&host.rows, &liked).unwrap();
+    host.wall = Wall(6 * SECOND);
+
+    let password = Value::Text("0".repeat(32).parse().unwrap());
+    act(&mut host, "like", late(1, 6), Operation::set(Collection::Like, RecordKey::Post(liked.clone()), Value::On))
+        .unwrap();
+    act(&mut host, "password", late(1, 6), Operation::set_own(Collection::Password, password)).unwrap();
+
+    let is_later = |collection, key| records::last(&host.rows, user(ANN), collection, &key).unwrap().0 > posted;
+    let later = [is_later(Collection::Like, RecordKey::Post(liked)), is_later(Collection::Password, RecordKey::Own)];
+    assert_eq!(later, [true; 2]);
 }

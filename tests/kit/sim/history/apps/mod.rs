@@ -81,8 +81,8 @@ pub(crate) struct Sent {
     pub(crate) sent_at: u64,
     /// The latest time that its timestamp can have.
     pub(crate) not_after: u64,
-    /// When its request arrived, if that was late. It takes effect no later.
-    pub(crate) late_since: Option<u64>,
+    /// From when to when its request lay unread, if that was late. It loses to the acts of that time.
+    pub(crate) unread: Option<(u64, u64)>,
     /// Whether the app had closed its connection by then.
     pub(crate) is_abandoned: bool,
 }
@@ -209,12 +209,16 @@ impl Act {
             && self.durable_ack(state).is_some_and(is_at_one_host)
     }
 
-    /// The latest time at which it can take effect. Attempts with one id count at the earliest of them.
-    fn open_until(&self, state: &FinalState) -> Option<u64> {
+    /// The latest time at which it can take effect, as far as an act that has ended at `other_end` is concerned. Attempts
+    /// with one id count at the earliest of them.
+    fn open_until(&self, state: &FinalState, other_end: u64) -> Option<u64> {
+        let end = |sent: &Sent, otherwise| match sent.unread {
+            Some((arrived, read)) if other_end <= read => arrived,
+            Some(_) | None => otherwise,
+        };
         let ack = self.durable_ack(state).filter(|ack| ack.entry.is_some());
         let others = self.attempts.iter().filter(|sent| ack.is_none_or(|ack| ack.attempt.id != sent.id));
-        let others = others.map(|sent| sent.late_since.unwrap_or(sent.not_after));
-        others.chain(ack.map(|ack| ack.attempt.late_since.unwrap_or(ack.at))).max()
+        others.map(|sent| end(sent, sent.not_after)).chain(ack.map(|ack| end(&ack.attempt, ack.at))).max()
     }
 }
 
@@ -283,8 +287,9 @@ impl AppHistory {
     ) -> Verdict {
         let last = acts.iter().rfind(|(act, _)| act.durable_ack(state).is_some());
         let (since, expected) = last.map_or((0, false), |(act, value)| (act.begun_at, *value));
+        let end = last.and_then(|(act, _)| act.durable_ack(state)).map_or(0, |ack| ack.at + self.margin());
         let may_overtake = |act: &Act| {
-            act.open_until(state).is_some_and(|until| until + self.margin() >= since)
+            act.open_until(state, end).is_some_and(|until| until + self.margin() >= since)
                 && last.is_none_or(|(last, _)| !act.is_queued_before(last, state))
         };
         let is_open = acts.iter().any(|(act, value)| *value != expected && may_overtake(act));

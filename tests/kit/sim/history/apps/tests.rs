@@ -21,7 +21,7 @@ fn sent(id: &str, second: u64, host: usize) -> Sent {
         request: second,
         sent_at,
         not_after: sent_at + SECOND / 2,
-        late_since: None,
+        unread: None,
         is_abandoned: false,
     }
 }
