@@ -34,7 +34,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use self::queue::Queue;
+use self::queue::{Place, Queue};
 use super::turns::Backoff;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -173,6 +173,12 @@ impl Server {
         }
     }
 
+    /// The next activity of a lane. Forwards that wait for a rejected signer let those of other signers pass.
+    fn next(&self, lane: Lane, by: Wall) -> Option<(Wall, Place)> {
+        let waits = |key, signer| self.own.has_rejected(signer) && self.own.has_earlier(key, signer);
+        self.queue(lane).next(by, |key, signer| lane == Lane::Own || !waits(key, signer))
+    }
+
     /// The index of a lane in [`SENDING_MAX`].
     fn class(&self, lane: Lane) -> usize {
         match lane {
@@ -205,7 +211,13 @@ impl Server {
     }
 
     fn current_status(&self) -> ServerStatus {
-        let queued = if self.own.is_held_up() { self.own.places.len() + self.forwarded.places.len() } else { 0 };
+        let queued = if self.own.is_held_up() {
+            self.own.places.len() + self.forwarded.places.len()
+        } else if self.forwarded.is_held_up() {
+            self.forwarded.places.len()
+        } else {
+            0
+        };
         let queued = u32::try_from(queued).unwrap_or(u32::MAX);
         ServerStatus { queued, failing_since: self.own.failing_since, ..self.status.clone() }
     }
@@ -213,10 +225,13 @@ impl Server {
     fn is_status_due(&self, now: Wall) -> bool {
         let status = self.current_status();
         let Some((at, stored)) = &self.stored else {
-            return status.last_success.is_some() || status.last_error.is_some();
+            return status.last_success.is_some() || status.last_error.is_some() || status.queued > 0;
         };
-        let pause = STATUS_AFTER[usize::from(status.failing_since.is_none() && stored.last_error == status.last_error)];
-        stored.failing_since != status.failing_since || (*stored != status && now >= after(*at, pause))
+
+        let has_begun_or_ended =
+            stored.failing_since != status.failing_since || (stored.queued == 0) != (status.queued == 0);
+        let works = status.failing_since.is_none() && stored.last_error == status.last_error && status.queued == 0;
+        has_begun_or_ended || (*stored != status && now >= after(*at, STATUS_AFTER[usize::from(works)]))
     }
 }
 
@@ -281,7 +296,7 @@ impl Deliveries {
 
     /// Finds out when a queue has its next attempt.
     fn reschedule(&mut self, now: Wall, id: ServerId, lane: Lane) {
-        let next = self.servers.get(&id).and_then(|server| server.queue(lane).next(now));
+        let next = self.servers.get(&id).and_then(|server| server.next(lane, now));
         self.schedule(id, lane, next.map(|(at, _)| at));
     }
 
@@ -337,7 +352,7 @@ impl Deliveries {
             let lane = CLASS_LANES[class];
             self.schedule(id, lane, None);
             let server = self.servers.get_mut(&id)?;
-            let Some((_, place @ (_, key))) = server.queue(lane).next(now) else { continue };
+            let Some((_, place @ (_, key))) = server.next(lane, now) else { continue };
 
             // Mastodon drops a forwarded reply whose parent it lacks. The end of the own attempt schedules this lane again.
             let signer = server.queue(lane).places[&place];

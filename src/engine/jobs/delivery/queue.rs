@@ -65,15 +65,21 @@ impl Queue {
         pause.map_or(self.not_before, |pause| pause.not_before.max(self.not_before))
     }
 
-    /// The first activity that is due by a time, or else the one that is due next, with its time.
-    pub(super) fn next(&self, by: Wall) -> Option<(Wall, Place)> {
-        let all = || self.places.iter().map(|(place, sender)| (self.due(place.0, *sender), *place));
+    /// The first eligible activity that is due by a time, or else the one that is due next, with its time.
+    pub(super) fn next(&self, by: Wall, is_eligible: impl Fn(UserId, UserId) -> bool) -> Option<(Wall, Place)> {
+        let eligible = || self.places.iter().filter(|((_, key), sender)| is_eligible(*key, **sender));
+        let all = || eligible().map(|(place, sender)| (self.due(place.0, *sender), *place));
         all().find(|(at, _)| *at <= by.max(self.not_before)).or_else(|| all().min())
     }
 
-    /// Whether the server has yet to get an activity of this sender below a key, and has not rejected the sender.
+    /// Whether an activity of this sender below a key has neither been taken nor let the others pass.
     pub(super) fn has_earlier(&self, key: UserId, sender: UserId) -> bool {
-        !self.rejected.contains_key(&sender) && self.places.range(..(0, key)).any(|(_, by)| *by == sender)
+        self.places.range(..(0, key)).any(|(_, by)| *by == sender)
+    }
+
+    /// Whether the server has rejected a sender's last activity.
+    pub(super) fn has_rejected(&self, sender: UserId) -> bool {
+        self.rejected.contains_key(&sender)
     }
 
     /// Whether an activity is among its first.

@@ -141,9 +141,11 @@ fn a_week_of_failing_forwards_does_not_make_a_server_fail() {
     for number in 0..=8 {
         add(&mut deliveries, day(number), number.into(), forward());
         deliver(&mut deliveries, day(number), unavailable);
+        let progress = deliveries.progress(day(number), usize::MAX);
+        let status = if let Some(Progress::Status(_, status)) = progress.last() { Some(status) } else { None };
+        assert!(status.is_none_or(|status| status.failing_since.is_none()), "{status:?}");
+        assert!(number > 1 || status.is_some_and(|status| status.queued > 0), "admins must see the queue");
     }
-    let is_status = |progress: &Progress| matches!(progress, Progress::Status(..));
-    assert!(!deliveries.progress(day(8), usize::MAX).iter().any(is_status));
 
     let own = add(&mut deliveries, day(8), 9, UpdateProfile);
     deliver(&mut deliveries, day(8), unavailable);
@@ -171,4 +173,16 @@ fn a_forward_waits_for_what_its_signer_has_sent_before() {
     assert_eq!((first.0[0], deliveries.poll_send(second(2))), (1, None));
     deliveries.finish(second(2), (SERVER, first), None, &Attempt::Delivered);
     assert_eq!(send(&mut deliveries, second(2), &Attempt::Delivered), [2]);
+}
+
+#[test]
+fn a_forward_waits_for_a_rejected_parent_and_lets_other_signers_pass() {
+    let mut deliveries = queue(&[UpdateProfile]);
+    assert_eq!(send(&mut deliveries, second(0), &Attempt::Rejected("500".into())), [1]);
+    for (key, signer) in [(2, UserId::NOBODY), (3, UserId([7; 16]))] {
+        let reply = Outgoing::new(signer, forward(), Vec::new(), second(1));
+        deliveries.add_new(second(1), UserId([key; 16]), reply, [SERVER].into());
+    }
+    assert_eq!(send(&mut deliveries, second(1), &Attempt::Delivered), [3]);
+    assert_eq!(send(&mut deliveries, second(2), &Attempt::Delivered), [1, 2]);
 }
