@@ -130,6 +130,21 @@ async fn a_sender_who_is_left_out_or_has_won_an_appeal_is_spared() {
     assert_eq!(each(&moe.get("/api/v2/admin/accounts?status=suspended"), "/username"), ["s3", "s2", "s1", "late"]);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wave_stays_open_while_it_holds_the_posts_of_a_spared_sender() {
+    let site = Site::with(&format!("{OPEN}[moderation]\nhold_waves = true"));
+    let moe = moderator(&site).await;
+    let [ann, senders @ ..] = site.users(["ann", "s1", "s2", "s3", "s4", "s5"]);
+    senders.iter().for_each(|sender| drop(spam(sender, "public")));
+    let id = text(&wave_of(&moe, 5)["id"]);
+    act(&moe, &format!("/api/v1/accounts/{}/follow", senders[0].id));
+
+    assert_eq!(site.gaggle(&["wave", "suspend", &id, "--json"]).await.json()["state"], "open");
+    assert_eq!(inbox(&ann), [0, 0, 1]);
+    moe.call("PUT", &format!("{WAVES}/{id}/left_out/{}", senders[0].id), "", &json!({}));
+    assert_eq!((inbox(&ann), moe.get(WAVES)), ([1, 0, 0], json!([])));
+}
+
 #[test]
 fn a_dismissed_request_stays_away_when_a_later_one_is_accepted() {
     let site = Site::start();

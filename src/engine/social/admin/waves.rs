@@ -123,11 +123,8 @@ impl CaseReader<'_> {
 
     fn targets(&self, group: &Group) -> Vec<UserId> {
         let actions = actions(self.view, group);
-        self.included(group).iter().filter(|one| !self.is_spared(one, &actions)).map(|(user, _)| *user).collect()
-    }
-
-    fn is_spared(&self, sender: &Posts, actions: &[BulkView]) -> bool {
-        self.newcomers.is_endorsed(sender.0) || is_decided(self.view, sender, actions)
+        let is_spared = |one: &Posts| self.newcomers.is_endorsed(one.0) || is_decided(self.view, one, &actions);
+        self.included(group).iter().filter(|one| !is_spared(one)).map(|(user, _)| *user).collect()
     }
 
     fn page(&self, group: &Group, before: Option<Hlc>) -> Vec<(Hlc, Sender)> {
@@ -160,7 +157,9 @@ impl CaseReader<'_> {
         let in_force = actions.iter().filter(|action| !action.is_undone);
         let is_complete = || {
             in_force.clone().any(|action| !action.is_finished)
-                || senders.iter().all(|one| moderation::is_suspended(view.rows, one.0) || self.is_spared(one, &actions))
+                || senders
+                    .iter()
+                    .all(|one| moderation::is_suspended(view.rows, one.0) || is_decided(view, one, &actions))
         };
         let state = if in_force.clone().next().is_some() && is_complete() {
             State::Suspended
