@@ -162,6 +162,13 @@ fn a_quote_is_approved_and_revoked(Neighbours { ann, near, far, .. }: &Neighbour
         let sent = &far.take("Create")["object"];
         assert!(sent["quote"].is_null() && text(&sent["content"]).contains(&text(&quoted["id"])), "{sent}");
     }
+    let form = json!({"status": "look", "visibility": "private", "quoted_status_id": copy(ann, &manual)["id"]});
+    let unapproved = send(ann, "statuses", form);
+    far.take("Create");
+    let forbidding = json!({"interactionPolicy": {"canQuote": {"automaticApproval": manual["attributedTo"]}}});
+    near.act("bob", "Update", &with(edited(&manual, 1, "do not quote me"), forbidding));
+    assert_eq!(ann.get(&path(&unapproved, ""))["quote"]["state"], "unauthorized");
+
     // The first request that Bob gets is that of a post which he may read.
     let mention = format!("look, @{}", near.handle("bob"));
     for visibility in ["private", "public"] {

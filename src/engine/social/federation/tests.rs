@@ -291,7 +291,8 @@ fn a_remote_post_is_edited_at_the_date_that_its_server_states() {
     let mut host = site();
     host.meet(EVE);
     let published = Wall(NOW - DAY);
-    for (path, updated, edited) in [("1", NOW - DAY / 2, Some(Wall(NOW - DAY / 2))), ("2", published.0, None)] {
+    let cases = [("1", NOW - DAY / 2, Some(NOW - DAY / 2)), ("2", published.0, None), ("3", NOW + DAY, Some(NOW))];
+    for (path, updated, edited) in cases {
         let mut draft = EVE.note(path, "found late");
         draft.post.updated = Some(Wall(updated));
         let content = RemoteContent { published: Some(published), ..EVE.content(path, "found late") };
@@ -299,7 +300,8 @@ fn a_remote_post_is_edited_at_the_date_that_its_server_states() {
         let response =
             host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(EVE.id(), post)));
         let Ok(QueryResponse::Posts { posts, .. }) = response else { panic!("{response:?}") };
-        assert_eq!(posts[0].edited_at(), edited);
+        let seconds = |micros: u64| micros / 1_000_000;
+        assert_eq!(posts[0].edited_at().map(|at| seconds(at.0)), edited.map(seconds));
     }
 }
 

@@ -89,13 +89,22 @@ pub(super) fn of_quote(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> Co
         return if needs_stamp { Consent::Pending } else { Consent::Given };
     }
     let Some(rule) = rule else { return Consent::Given };
-    let is_automatic = rule.manual.is_empty() || includes(rows, &rule.automatic, quoted.author, quote.details.user);
+    // A policy that has become stricter approves nothing. A quote that needs no stamp was checked when it was written.
+    let is_automatic = includes(rows, &rule.automatic, quoted.author, quote.details.user)
+        || (rule.manual.is_empty() && !is_restricted_elsewhere(rows, quote));
     match (could_read(rows, quoted.author, quote), is_automatic) {
         (true, true) => Consent::Given,
         (true, false) => Consent::Pending,
         (false, true) => Consent::Presumed,
         (false, false) => Consent::Missing,
     }
+}
+
+/// Whether a post is restricted, and may have readers at other servers.
+fn is_restricted_elsewhere(rows: &dyn Rows, post: &PostView) -> bool {
+    post.details.audience.as_ref().is_some_and(|audience| {
+        audience.visibility == Visibility::Private || audience.named().any(|user| names::is_remote(rows, user))
+    })
 }
 
 /// Whether a post was meant for an account when it was written. A request shows the quote, so no other account gets one.

@@ -211,7 +211,9 @@ impl PostView {
     pub fn edited_at(&self) -> Option<Wall> {
         let stated = self.details.federated.as_ref().and_then(|federated| federated.stated_edit());
         let corrected = self.details.dates.as_ref().and_then(|dates| dates.edited);
-        stated.or(corrected).or(self.details.edited.map(Hlc::wall))
+        let stored = corrected.or(self.details.edited.map(Hlc::wall));
+        // Another server's clock may be ahead.
+        stated.map(|stated| stated.min(stored.unwrap_or(self.created_at()))).or(stored)
     }
 
     /// When it entered the timeline: the date of the post, or of its boost or bookmark.
