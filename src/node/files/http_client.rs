@@ -21,6 +21,8 @@ use rustls::{ClientConfig, RootCertStore};
 use tower::util::{BoxCloneSyncService, MapResponse};
 use tower::{ServiceExt, service_fn};
 
+use super::roots::{self, MachineRoots};
+
 /// How long an idle connection is kept. Amazon closes one after about 20 seconds.
 const IDLE_MAX: Duration = Duration::from_secs(15);
 /// A silent connection is probed after the first, and fails if the peer acknowledges nothing for the second.
@@ -59,23 +61,22 @@ impl HttpClient {
 /// The settings in which clients differ.
 #[derive(Debug)]
 pub struct HttpClientBuilder {
-    roots: Arc<RootCertStore>,
+    roots: Option<Arc<RootCertStore>>,
     connect_max: Duration,
 }
 
 impl HttpClientBuilder {
-    /// A client that trusts these roots. The addresses of a host share `connect_max`.
-    pub fn new(roots: Arc<RootCertStore>, connect_max: Duration) -> Self {
+    /// A client that trusts these roots, or else the machine's. The addresses of a host share `connect_max`.
+    pub fn new(roots: Option<Arc<RootCertStore>>, connect_max: Duration) -> Self {
         Self { roots, connect_max }
     }
 
     /// A client for these URLs. It needs the machine's roots only if one of them uses HTTPS.
     pub fn for_urls(urls: &[impl AsRef<str>], connect_max: Duration) -> io::Result<Self> {
-        let roots = urls.iter().any(|url| url.as_ref().starts_with("https:")).then(machine_roots);
-        if roots.as_ref().is_some_and(RootCertStore::is_empty) {
+        if urls.iter().any(|url| url.as_ref().starts_with("https:")) && roots::read().is_empty() {
             return Err(io::Error::other("this machine has no root certificates: install ca-certificates"));
         }
-        Ok(Self::new(Arc::new(roots.unwrap_or_else(RootCertStore::empty)), connect_max))
+        Ok(Self::new(None, connect_max))
     }
 
     /// Builds it with the system's resolver.
@@ -90,11 +91,15 @@ impl HttpClientBuilder {
     }
 
     fn build_with_resolver(self, resolver: Resolver) -> io::Result<HttpClient> {
-        let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-            .with_safe_default_protocol_versions()
-            .map_err(io::Error::other)?
-            .with_root_certificates(self.roots)
-            .with_no_client_auth();
+        let provider = rustls::crypto::ring::default_provider();
+        let machine = MachineRoots(provider.signature_verification_algorithms);
+        let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
+        let tls = tls.map_err(io::Error::other)?;
+        let tls = match self.roots {
+            Some(roots) => tls.with_root_certificates(roots),
+            None => tls.dangerous().with_custom_certificate_verifier(Arc::new(machine)),
+        };
+
         let mut tcp = HttpConnector::new_with_resolver(resolver);
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
@@ -102,20 +107,13 @@ impl HttpClientBuilder {
         tcp.set_keepalive(Some(KEEPALIVE));
         tcp.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
         let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
+            .with_tls_config(tls.with_no_client_auth())
             .https_or_http()
             .enable_http1()
             .wrap_connector(tcp.map_response(limit_unsent as fn(Stream) -> Stream));
         let mut client = Client::builder(TokioExecutor::new());
         Ok(HttpClient(client.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_MAX).build(connector)))
     }
-}
-
-/// Reads the root certificates that this machine trusts.
-pub fn machine_roots() -> RootCertStore {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    roots
 }
 
 /// An error with its causes, which hyper does not print.

@@ -33,6 +33,7 @@ mod maintenance;
 mod peers;
 pub(crate) mod plan;
 mod report;
+mod roots;
 mod server;
 mod storage;
 pub mod suspicion;

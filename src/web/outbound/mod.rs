@@ -10,7 +10,7 @@ mod tests;
 
 use std::error::Error;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::error::Elapsed;
 use url::{Host, Position, Url};
 
-use gaggle_node::files::http_client::{HttpClientBuilder, machine_roots, with_causes};
+use gaggle_node::files::http_client::{HttpClientBuilder, with_causes};
 
 /// How much of a page is read.
 pub(crate) const PAGE_BYTES_MAX: usize = 1 << 20;
@@ -100,15 +100,15 @@ pub type SimulatedNetwork = mpsc::Sender<(Request<Vec<u8>>, oneshot::Sender<Resp
 pub struct Outbound {
     is_allowed: fn(IpAddr) -> bool,
     time_max: Duration,
-    /// The root certificates. Unless they are given, the machine's are loaded for the first request.
-    roots: OnceLock<Arc<RootCertStore>>,
+    /// The root certificates. Unless they are given, the machine's are trusted.
+    roots: Option<Arc<RootCertStore>>,
     pub(crate) simulated: Option<SimulatedNetwork>,
 }
 
 impl Outbound {
     /// A client that reaches only public addresses.
     pub(crate) fn public() -> Self {
-        Self { is_allowed: guard::is_public, time_max: TIME_MAX, roots: OnceLock::new(), simulated: None }
+        Self { is_allowed: guard::is_public, time_max: TIME_MAX, roots: None, simulated: None }
     }
 
     /// A client that reaches every address.
@@ -118,7 +118,7 @@ impl Outbound {
 
     /// A client for a server that an operator has configured, which may be private. Without `roots` it trusts the machine's.
     pub(crate) fn for_configured_server(roots: Option<RootCertStore>, time_max: Duration) -> Self {
-        Self { time_max, roots: roots.map(Arc::new).map_or_else(OnceLock::new, OnceLock::from), ..Self::unguarded() }
+        Self { time_max, roots: roots.map(Arc::new), ..Self::unguarded() }
     }
 
     /// Rejects a URL that is forbidden whatever its name resolves to.
@@ -226,8 +226,8 @@ impl Outbound {
             return response.await.map_err(failed);
         }
         let addrs = self.resolve(url).await?;
-        let roots = Arc::clone(self.roots.get_or_init(|| Arc::new(machine_roots())));
-        let client = HttpClientBuilder::new(roots, CONNECT_MAX).build_for_addresses(addrs).map_err(failed)?;
+        let client =
+            HttpClientBuilder::new(self.roots.clone(), CONNECT_MAX).build_for_addresses(addrs).map_err(failed)?;
         Ok(client.request(request.map(Body::from)).await.map_err(failed)?.map(Body::new))
     }
 
