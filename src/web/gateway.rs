@@ -190,11 +190,13 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     let demo = DemoFolder::find(&options.topology, options.base());
     let samples = Samples::default();
     let queues = ActQueues::default();
+    let watches = Arc::default();
     let build = |topology, settings: &Settings| {
         let mut gateway = Gateway::new(client.clone(), topology, settings, options.file.clone(), files.clone(), addr);
         gateway.demo = demo.clone();
         gateway.process = Some(options.id);
         gateway.samples = samples.clone();
+        gateway.watches = Arc::clone(&watches);
         gateway.act_queues = queues.clone();
         gateway.outbound.simulated.clone_from(&network);
         Arc::new(gateway)

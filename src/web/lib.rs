@@ -57,6 +57,7 @@ pub mod response;
 mod retry;
 pub mod scopes;
 pub mod server;
+mod services;
 pub mod token;
 pub mod ui;
 mod worker;

@@ -7,6 +7,7 @@
 //! | [`scheduler`] | what one gateway starts |
 //! | [`delivery`] | which activity goes to which other server when |
 //! | [`incidents`] | which alarms become alerts |
+//! | [`services`] | which failures of an outside service become alarms |
 //! | `web::jobs` | runs it |
 //!
 //! No decision here is exclusive: both sides of a partition run a job. Its write has an id that derives from the task, so the
@@ -15,6 +16,7 @@
 mod delivery;
 mod incidents;
 mod scheduler;
+mod services;
 #[cfg(test)]
 mod simulation;
 mod turns;
@@ -25,5 +27,6 @@ pub use gaggle_protocol::model::cluster::alert::{ActiveAlarm, Channel, Incident,
 pub use gaggle_protocol::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
 pub use incidents::{IncidentTracker, NOTICE_EVENTS_MAX, Observation};
 pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
+pub use services::{ServiceFailure, ServiceWatch};
 pub use turns::{Backoff, Turns};
 pub use waves::WaveDetector;

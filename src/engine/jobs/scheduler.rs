@@ -23,6 +23,8 @@ const TURN: Duration = Duration::from_secs(10);
 const BACKOFF: Backoff = Backoff { first: 10, max: 3_600 };
 /// With that backoff, a job is given up after about seven hours.
 const ATTEMPTS_MAX: u32 = 16;
+/// An e-mail is tried for two days, because a provider's daily limit may stop it.
+const MAIL_ATTEMPTS_MAX: u32 = 57;
 /// A checkpoint is written after this many entries even if they caused nothing, so that a successor has little to scan.
 const CHECKPOINT_ENTRIES: u64 = 2_000;
 /// The pause between reads: of a leader while the log grows, of a leader otherwise, and of the other gateways.
@@ -212,7 +214,9 @@ impl Scheduler {
 /// The record to store for an attempt, which holds the other gateways back while it runs. `None` gives the job up.
 pub fn begin(now: Wall, job: &Job, me: ProcessId) -> Option<Job> {
     let due = after(now, RUN_MAX + Duration::from_secs(BACKOFF.pause(job.attempts)));
-    (job.attempts < ATTEMPTS_MAX).then(|| Job { task: job.task.clone(), due, attempts: job.attempts + 1, by: Some(me) })
+    let attempts_max =
+        if matches!(job.task, Task::Mail(..) | Task::Letter(..)) { MAIL_ATTEMPTS_MAX } else { ATTEMPTS_MAX };
+    (job.attempts < attempts_max).then(|| Job { task: job.task.clone(), due, attempts: job.attempts + 1, by: Some(me) })
 }
 
 /// The record that replaces `begun` after a failure.

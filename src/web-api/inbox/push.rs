@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use axum::extract::Path;
 use data_encoding::BASE64URL_NOPAD;
 use serde::Deserialize;
 use serde_json::{Map, json};
@@ -13,10 +14,10 @@ use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
 use gaggle_engine::jobs::{PushPolicy, PushSubscription};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
-use gaggle_web::push::{Keys, is_valid_subscriber};
+use gaggle_web::push::{self, Keys, is_valid_subscriber};
 use gaggle_web::response::{empty_object, json};
-use gaggle_web::server::api_routes::{ApiRoutes, Scope};
-use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
+use gaggle_web::server::caller::{Caller, User, Visitor};
 use gaggle_web::token::Token;
 
 /// The types of notification that a subscription can ask for.
@@ -44,6 +45,7 @@ pub(crate) fn routes() -> ApiRoutes {
         .post("/api/v1/push/subscription", Scope("push"), create)
         .put("/api/v1/push/subscription", Scope("push"), update)
         .delete("/api/v1/push/subscription", Scope("push"), destroy)
+        .delete("/api/web/push_subscriptions/{token}", NO_USER, unsubscribe)
 }
 
 #[derive(Deserialize)]
@@ -178,5 +180,14 @@ async fn update(User(caller): User, Params(data): Params<DataParams>) -> ApiResu
 
 async fn destroy(User(caller): User) -> ApiResult {
     caller.client.write_unless(ErrorCode::NotJoined, set(&caller, Value::Off)?).await?;
+    Ok(empty_object())
+}
+
+/// Ends the subscription whose messages have named this URL. A relay expects 200, also for one that has ended.
+async fn unsubscribe(visitor: Visitor, Path(token): Path<String>) -> ApiResult {
+    let client = visitor.gateway.client();
+    if let Some(subscriber) = push::Subscriber::parse(&Keys::load(&client).await?, &token) {
+        subscriber.unsubscribe(&client).await?;
+    }
     Ok(empty_object())
 }

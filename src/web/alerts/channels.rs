@@ -1,7 +1,4 @@
 //! The channels through which alerts leave the cluster, and whether they work.
-//!
-//! Any gateway may send the next message, and so may `gaggle alerts test`. So the state of a channel is its newest event in
-//! the cluster's history, and every gateway raises the alarm from that.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,28 +12,25 @@ use url::Url;
 use super::webhook::{call, payload};
 use crate::entities::account::handle;
 use crate::entities::dates::wall_time;
-use crate::oauth::mail::Sender;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
+use crate::services::smtp::Sender;
+use crate::services::{Record, Service, is_failure};
+use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Email, Settings, Topology};
-use gaggle_base::{build, limits};
 use gaggle_client::v2::admin_model::AccountFilter;
 use gaggle_client::v2::{Client, Collection, RecordKey, Role, TimeRange, key_of, operator_id, reads};
 use gaggle_client::{Alarm, ClientError};
 use gaggle_engine::jobs::{Channel, Stage};
-use gaggle_engine::wire::events::{Event, EventKind, Recorded};
-use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::EventFolder;
 
 /// The admins that get a test, or an incident that could not be stored.
 const ADMINS_MAX: u32 = 40;
 /// How long one message may take.
 const SEND_MAX: Duration = Duration::from_secs(30);
-/// What the event of a failure says was done.
-const RAISED: &str = "raised an alarm";
 
 /// A configured channel.
 pub(super) enum Target<'a> {
@@ -168,16 +162,12 @@ impl<'a> Channels<'a> {
     pub(super) async fn send(&self, target: &Target<'_>, message: &Message<'_>) -> Result<(), Retry> {
         let result = tokio::time::timeout(SEND_MAX, self.deliver(target, message)).await;
         let result = result.unwrap_or_else(|_| Err(Retry::of("the server does not respond")));
-        let last = newest(&self.history().await, target);
-        let (found, done) = match (&result, last.as_ref().is_some_and(is_failure)) {
-            (Err(retry), false) => (format!("{}fails: {}", subject(target), retry.error), RAISED),
-            (Ok(()), true) => (format!("{}works again", subject(target)), "cleared the alarm"),
-            (Ok(()), false) | (Err(_), true) => return result,
-        };
-        let folder = self.events.clone();
-        let after = last.map_or(Wall(0), |last| last.time);
-        // The task fails only if the process ends.
-        let _ = spawn_blocking(move || folder.record_after(&Event::new(EventKind::Alert, found, done), after)).await;
+
+        let mut record = Record::load(self.events.clone()).await;
+        record.set(&subject(target), result.as_ref().copied().map_err(|retry| retry.error.as_str())).await;
+        if result.is_ok() && matches!(target, Target::Mail { .. }) {
+            record.set(Service::Mail.subject(), Ok(())).await;
+        }
         result
     }
 
@@ -206,38 +196,22 @@ impl<'a> Channels<'a> {
         }
     }
 
-    /// The events about channels, the newest first.
-    async fn history(&self) -> Vec<Recorded> {
-        let folder = self.events.clone();
-        let is_wanted = |kind: &str| kind == EventKind::Alert.name();
-        spawn_blocking(move || folder.latest(limits::EVENTS_PER_KIND_MAX, is_wanted)).await.unwrap_or_default()
-    }
-
     /// Whether a channel was failing at any time from `since` on.
     pub(super) async fn has_failed_since(&self, target: &Target<'_>, since: Wall) -> bool {
-        newest(&self.history().await, target).is_some_and(|last| is_failure(&last) || last.time >= since)
+        let record = Record::load(self.events.clone()).await;
+        record.newest(&subject(target)).is_some_and(|last| is_failure(last) || last.time >= since)
     }
 
     /// An alarm for each channel whose last message has failed.
-    pub(super) async fn alarms(&self) -> Result<Vec<Alarm>, ClientError> {
-        let history = self.history().await;
-        let targets = if history.iter().any(is_failure) { self.targets().await? } else { Vec::new() };
-        let failures = targets.iter().filter_map(|target| newest(&history, target)).filter(is_failure);
+    pub(super) async fn alarms(&self, record: &Record) -> Result<Vec<Alarm>, ClientError> {
+        let targets = if record.has_failures() { self.targets().await? } else { Vec::new() };
+        let problems = targets.iter().filter_map(|target| record.failure(&subject(target)));
         let next_step = "correct its settings, and run `gaggle alerts test`";
-        Ok(failures.map(|event| Alarm::new("alert_channel", event.found, next_step)).collect())
+        Ok(problems.map(|problem| Alarm::new("alert_channel", problem, next_step)).collect())
     }
 }
 
 /// How the events of a channel begin. All releases must agree on it.
 fn subject(target: &Target<'_>) -> String {
-    format!("the {target} for alerts ")
-}
-
-fn newest(history: &[Recorded], target: &Target<'_>) -> Option<Recorded> {
-    let subject = subject(target);
-    history.iter().find(|event| event.found.starts_with(&subject)).cloned()
-}
-
-fn is_failure(event: &Recorded) -> bool {
-    event.done == RAISED
+    format!("the {target} for alerts")
 }

@@ -16,6 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::readiness::leader;
 use crate::server::state::Gateway;
 use crate::server::tls::{CurrentCertificate, unix_now};
+use crate::services::{self, Record};
 use crate::worker::{Step, Worker};
 pub use channels::{ChannelTest, Channels};
 use gaggle_base::id::ProcessId;
@@ -62,7 +63,9 @@ impl Worker for Monitor {
     const TASK: &str = "update the incidents";
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
-        if let Ok(Ok(alarms)) = timeout(PAUSE_MIN, Channels::of(gateway).alarms()).await {
+        let mut record = Record::load(gateway.files.events()).await;
+        LocalStatus::get().set_alarms("services", services::alarms(gateway, &mut record).await);
+        if let Ok(Ok(alarms)) = timeout(PAUSE_MIN, Channels::of(gateway).alarms(&record)).await {
             LocalStatus::get().set_alarms("alert channels", alarms);
         }
         let Some(health) = LocalStatus::get().cluster().await else { return Ok(self.retry_pause()) };

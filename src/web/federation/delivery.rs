@@ -17,6 +17,7 @@ use super::{envelopes, followers, forwarding};
 use crate::error::{ApiError, ApiResult};
 use crate::outbound::OutboundError;
 use crate::server::state::Gateway;
+use crate::services::{Service, Watched};
 use crate::worker::{Step, Worker};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -24,7 +25,7 @@ use gaggle_client::LocalStatus;
 use gaggle_client::v2::delivery_model::DeliveryRetry;
 use gaggle_client::v2::federation_model::{Activity, Outgoing, Page, ServerId, ServerStatus};
 use gaggle_client::v2::reads;
-use gaggle_engine::jobs::{Attempt, Deliveries, Progress};
+use gaggle_engine::jobs::{Attempt, Deliveries, Progress, ServiceFailure};
 use gaggle_federation::followers::{Digest, HEADER, Summary};
 use gaggle_federation::{MEDIA_TYPE, PUBLIC};
 
@@ -149,7 +150,11 @@ impl Worker for Delivery {
 
 impl Sender {
     async fn load(site: Site) -> ApiResult<Self> {
-        let statuses = site.client.records::<ServerStatus>().await?.into_iter().map(|stored| stored.value);
+        let stored = site.client.records::<ServerStatus>().await?;
+        for failing in stored.iter().filter(|stored| stored.value.failing_since.is_some()) {
+            Watched::new(&site.gateway, Service::Deliveries).watch().on_earlier_trouble(failing.key);
+        }
+        let statuses = stored.into_iter().map(|stored| stored.value);
         let deliveries = Deliveries::new(site.now(), statuses);
         let now = Instant::now();
         Ok(Self {
@@ -314,9 +319,22 @@ impl Sender {
     }
 
     fn finish(&mut self, (sent @ (server, _), url, attempt): Ended) {
+        self.report(server, &attempt);
         let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
         self.withheld.extend(url.filter(|_| attempt == Attempt::Withheld).map(|url| (server, url)));
         self.deliveries.finish(self.site.now(), sent, origin, &attempt);
+    }
+
+    /// Reports the attempts that tell whether this site can deliver at all.
+    fn report(&self, server: ServerId, attempt: &Attempt) {
+        let service = Watched::new(&self.site.gateway, Service::Deliveries);
+        if let Attempt::Failed(answer, _) | Attempt::Rejected(answer) = attempt {
+            // Even a 401 often passes, once the server has fetched our key.
+            let recipient = Some(server.key());
+            service.has_failed(ServiceFailure { answer: answer.clone(), is_refusal: false, recipient });
+        } else if *attempt == Attempt::Delivered {
+            service.has_worked(server.key());
+        }
     }
 }
 

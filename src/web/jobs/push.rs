@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::{HeaderName, HeaderValue};
 use serde_json::{Value as Json, json};
 use url::Url;
 
@@ -15,22 +16,20 @@ use super::staff_push;
 use crate::entities::account::named;
 use crate::entities::notification::{numeric_id, type_name};
 use crate::error::ApiResult;
-use crate::outbound::OutboundError;
-use crate::push::{Keys, VapidTokens, message};
+use crate::outbound::{Fetched, OutboundError};
+use crate::push::{Keys, Subscriber, VapidTokens, message};
 use crate::retry::Retry;
 use crate::server::caller::Caller;
 use crate::server::state::Gateway;
+use crate::services::{Service, Watched};
 use crate::token::Token;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
-use gaggle_client::ErrorCode;
 use gaggle_client::v2::notification_filter::{is_hidden, matching};
 use gaggle_client::v2::personal::FilterAction;
 use gaggle_client::v2::site_notice::{NoticeView, Subject};
-use gaggle_client::v2::{
-    Collection, FollowState, Notification, Operation, PostView, RecordKey, Value, first_of, reads,
-};
-use gaggle_engine::jobs::{PushPolicy, PushSubscription, StaffTopic};
+use gaggle_client::v2::{Collection, FollowState, Notification, PostView, RecordKey, first_of, reads};
+use gaggle_engine::jobs::{PushPolicy, PushSubscription, ServiceFailure, StaffTopic};
 
 /// The most characters of a name, and of a post, in a message. Push services take 4 kB.
 const NAME_CHARS_MAX: usize = 60;
@@ -76,8 +75,7 @@ impl Pusher {
     async fn send(&self, gateway: &Arc<Gateway>, push: Message<'_>) -> Result<(), Retry> {
         let Message { owner, key, .. } = push;
         let client = gateway.client();
-        let read = || client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key));
-        let stored = read().await?;
+        let stored = client.account_record(owner, Collection::PushSubscription, RecordKey::Id(key)).await?;
         let Some(subscription) = stored.get::<PushSubscription>() else { return Ok(()) };
         let keys = Keys::load(&client).await?;
         let token = keys.unseal(&subscription.sealed_token).and_then(|text| Token::parse(&text));
@@ -91,29 +89,60 @@ impl Pusher {
         let origin = endpoint.origin().ascii_serialization();
         let now = client.cluster_time().0 / 1_000_000;
         let jwt = self.tokens.get(&keys, &origin, &subscription.base, now).map_err(Retry::of)?;
-        let (headers, body) = message(&keys, &jwt, &subscription, payload.as_bytes()).map_err(Retry::of)?;
-        let host = endpoint.host_str().unwrap_or_default();
-        let response = match gateway.outbound.post(&endpoint, headers, body).await {
+        let (mut headers, body) = message(&keys, &jwt, &subscription, payload.as_bytes()).map_err(Retry::of)?;
+        let subscriber = Subscriber::new(owner, key, &subscription);
+        let unsubscribe = subscriber.url(&keys, &subscription.base).map_err(Retry::of)?;
+        headers.extend(HeaderValue::try_from(unsubscribe).map(|url| (HeaderName::from_static("unsubscribe-url"), url)));
+
+        let response = gateway.outbound.post(&endpoint, headers, body).await;
+        self.on_response(gateway, push, subscriber, response).await
+    }
+
+    /// Decides whether a message is sent again, and reports the outcome.
+    async fn on_response(
+        &self,
+        gateway: &Gateway,
+        push: Message<'_>,
+        subscriber: Subscriber,
+        response: Result<Fetched, OutboundError>,
+    ) -> Result<(), Retry> {
+        let client = gateway.client();
+        let now = client.cluster_time();
+        let service = Watched::new(gateway, Service::Push);
+        let fail = |answer: String, is_refusal| {
+            let retry = Retry::of(&answer);
+            service.has_failed(ServiceFailure { answer, is_refusal, recipient: Some(push.owner) });
+            retry
+        };
+        let response = match response {
+            Ok(response) => response,
+            Err(OutboundError::Failed(error)) => return Err(fail(error, false)),
             Err(OutboundError::Forbidden(error)) => {
-                tracing::info!(host, error, "a push endpoint is not allowed");
+                tracing::info!(error, "a push endpoint is not allowed");
                 return Ok(());
             }
-            result => result?,
         };
-        if response.is_transient() {
-            let mut retry = Retry::of(format_args!("{host} responded with {}", response.status));
-            if let Some(seconds) = response.retry_after(now) {
-                retry.not_before = Wall(client.cluster_time().0 + micros(Duration::from_secs(seconds).min(DAY)));
-                self.queues.pause(key, client.cluster_time(), retry.not_before);
+
+        let answer = format!("{} responded with {}", response.url.host_str().unwrap_or_default(), response.status);
+        match response.status.as_u16() {
+            200..300 => service.has_worked(push.owner),
+            404 | 410 => subscriber.unsubscribe(&client).await?,
+            // The service doubts the site's signature. If it has taken other messages since, it means this subscription.
+            401 | 403 => {
+                let retry = fail(answer, true);
+                if service.watch().worked_at().is_none_or(|at| at < push.at.wall()) {
+                    return Err(retry);
+                }
             }
-            return Err(retry);
-        }
-        // The subscription has ended, unless the app has replaced it meanwhile.
-        if matches!(response.status.as_u16(), 404 | 410) && read().await? == stored {
-            let op = Operation::set(Collection::PushSubscription, RecordKey::Id(key), Value::Off);
-            client.as_account(owner).write_unless(ErrorCode::NotJoined, op).await?;
-        } else if !response.status.is_success() {
-            tracing::info!(host, status = %response.status, "a push service rejected a message");
+            _ if response.is_transient() => {
+                let mut retry = fail(answer, false);
+                if let Some(seconds) = response.retry_after(now.0 / 1_000_000) {
+                    retry.not_before = Wall(now.0 + micros(Duration::from_secs(seconds).min(DAY)));
+                    self.queues.pause(push.key, now, retry.not_before);
+                }
+                return Err(retry);
+            }
+            _ => tracing::info!(answer, "a push service rejected a message"),
         }
         Ok(())
     }

@@ -2,9 +2,9 @@
 
 use crate::entities::account::handle;
 use crate::locale::Locale;
-use crate::oauth::mail::Sender;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
+use crate::services::smtp::Sender;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::entrance::Decision;
@@ -67,5 +67,8 @@ async fn send(gateway: &Gateway, id: UserId, user: UserId, to: &str, subject: &s
     let subject = locale.translate(subject);
     let body = locale.letter(body);
     let sender = Sender { config, outbound: &gateway.outbound, id, base };
-    sender.send(to, &format!("{site}: {subject}"), format!("{}\n\n{site}\n{base}\n", body.trim_end())).await.map(drop)
+    sender
+        .send(gateway, to, &format!("{site}: {subject}"), format!("{}\n\n{site}\n{base}\n", body.trim_end()))
+        .await
+        .map(drop)
 }

@@ -2,14 +2,6 @@
 
 use std::time::Duration;
 
-use lettre::message::Mailbox;
-use lettre::message::header::ContentType;
-use lettre::transport::smtp::authentication::Credentials;
-use lettre::transport::smtp::client::{Tls, TlsParameters};
-use lettre::transport::smtp::extension::ClientId;
-use lettre::{AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
-use url::{Host, Url};
-
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::locale::Locale;
@@ -17,20 +9,17 @@ use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
+use crate::services::smtp::{Outcome, STEP_MAX, Sender};
 use crate::token::typed_code;
 use gaggle_base::capability;
-use gaggle_base::convert::{address_spellings, text};
 use gaggle_base::id::UserId;
-use gaggle_base::topology::{Email, SmtpSecurity};
+use gaggle_base::topology::Email;
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
 use gaggle_client::v2::{Action, Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_client::{AckLevel, ClientError, ErrorCode, GRANT};
 use gaggle_engine::jobs::Task;
 
 const RESET_LIFETIME: Duration = Duration::from_hours(1);
-/// How long the server may take for each step.
-const SMTP_TIMEOUT: Duration = Duration::from_secs(15);
-const PASSWORD_FILE_BYTES_MAX: usize = 4_096;
 
 /// Validates an address that a user has typed.
 pub fn read_address(typed: &str) -> ApiResult<String> {
@@ -135,8 +124,9 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
                 return Ok(());
             }
             let body = invitation(site, *days, &format!("{base}/signup?invite={code}"));
-            let sent =
-                sender.send(to, &locale.translate(&format!("You are invited to {site}")), locale.letter(&body)).await;
+            let sent = sender
+                .send(gateway, to, &locale.translate(&format!("You are invited to {site}")), locale.letter(&body))
+                .await;
             if !matches!(sent, Ok(Outcome::Sent)) {
                 client.write(Operation::end_invite(None, &code)).await?;
             }
@@ -160,6 +150,7 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
             );
             sender
                 .send(
+                    gateway,
                     &mailbox.address,
                     &locale.translate(&format!("Reset your password at {site}")),
                     locale.letter(&body),
@@ -178,106 +169,15 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
                 handle(name)
             );
             sender
-                .send(&address, &locale.translate(&format!("Confirm your address at {site}")), locale.letter(&body))
+                .send(
+                    gateway,
+                    &address,
+                    &locale.translate(&format!("Confirm your address at {site}")),
+                    locale.letter(&body),
+                )
                 .await
                 .map(drop)
         }
-    }
-}
-
-pub(super) enum Outcome {
-    Sent,
-    /// The server has rejected the message permanently.
-    Rejected,
-}
-
-/// Sends one message to the SMTP server.
-pub(crate) struct Sender<'a> {
-    pub(crate) config: &'a Email,
-    /// Decides which addresses an admin's server may have.
-    pub(crate) outbound: &'a Outbound,
-    pub(crate) id: UserId,
-    /// The site's URL.
-    pub(crate) base: &'a str,
-}
-
-impl Sender<'_> {
-    /// Sends a message, and treats a permanent rejection as an error so that the caller can report it.
-    pub(crate) async fn send_or_fail(&self, to: &str, subject: &str, body: String) -> Result<(), Retry> {
-        match self.send(to, subject, body).await? {
-            Outcome::Sent => Ok(()),
-            Outcome::Rejected => Err(Retry::of("the SMTP server has rejected the sender or the recipient")),
-        }
-    }
-
-    pub(super) async fn send(&self, to: &str, subject: &str, body: String) -> Result<Outcome, Retry> {
-        // A server without SMTPUTF8 accepts an international domain only in ASCII.
-        let ascii = |address: &str| address_spellings(address)[0].parse::<lettre::Address>().map_err(Retry::of);
-        let from = Mailbox::new(self.config.from.name.clone(), ascii(self.config.from.email.as_ref())?);
-        let message = Message::builder()
-            .from(from.clone())
-            .to(ascii(to)?.into())
-            .subject(subject)
-            .message_id(Some(format!("<{}@{}>", self.id, from.email.domain())))
-            .header(ContentType::TEXT_PLAIN)
-            .body(body)
-            .map_err(Retry::of)?;
-        let mut failure = Retry::of("the SMTP server has no address");
-        for server in self.servers().await? {
-            let sent = self.transport(&server)?.send(message.clone()).await;
-            // A server's response may quote the address, which must not reach a log.
-            match sent.map_err(|error| (error.status().map(u16::from), error)) {
-                Ok(_) => return Ok(Outcome::Sent),
-                // Other permanent errors, such as a wrong password, are the operator's to correct.
-                Err((Some(status @ 550..=554), _)) => {
-                    tracing::warn!(status, "the SMTP server has rejected an e-mail");
-                    return Ok(Outcome::Rejected);
-                }
-                Err((Some(status), _)) => return Err(Retry::of(format!("the SMTP server responded with {status}"))),
-                Err((None, error)) => failure = Retry::of(format!("SMTP: {error}")),
-            }
-        }
-        Err(failure)
-    }
-
-    /// Where to connect. An operator's server may be private. An admin's is resolved once, and only its checked addresses
-    /// are used, so that a changing DNS response cannot lead into a private network.
-    async fn servers(&self) -> Result<Vec<String>, Retry> {
-        let Email { host, port, admin, .. } = self.config;
-        if admin.is_none() {
-            return Ok(vec![host.clone()]);
-        }
-        let addrs = self.outbound.addresses(host, *port).await.map_err(Retry::of)?;
-        Ok(addrs.iter().map(|addr| addr.ip().to_string()).collect())
-    }
-
-    /// The name in `EHLO`: the site's, or the sender's domain if the site has none. Relays reject `localhost` and addresses.
-    fn hello_name(&self) -> ClientId {
-        let url = Url::parse(self.base).ok();
-        let site = url.as_ref().and_then(Url::domain).map(|name| name.trim_end_matches('.'));
-        let name = site.filter(|name| name.contains('.')).unwrap_or(self.config.from.email.domain());
-        // Parsing converts an international name to ASCII.
-        ClientId::Domain(Host::parse(name).map_or_else(|_| name.to_owned(), |host| host.to_string()))
-    }
-
-    /// The transport to one of [`Self::servers`]. The certificate must always have the configured name.
-    fn transport(&self, server: &str) -> Result<AsyncSmtpTransport<Tokio1Executor>, Retry> {
-        let Email { host, port, security, login, .. } = self.config;
-        let parameters = || TlsParameters::new(host.clone()).map_err(Retry::of);
-        let tls = match security {
-            SmtpSecurity::Tls => Tls::Wrapper(parameters()?),
-            SmtpSecurity::StartTls => Tls::Required(parameters()?),
-            SmtpSecurity::Plain => Tls::None,
-        };
-        let builder = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(server).tls(tls);
-        let mut builder = builder.hello_name(self.hello_name()).port(*port).timeout(Some(SMTP_TIMEOUT));
-        if let Some((name, file)) = login {
-            let password = text::read_file(file, PASSWORD_FILE_BYTES_MAX)
-                .map_err(|error| Retry::of(format!("cannot read {}: {error}", file.display())))?;
-            builder = builder
-                .credentials(Credentials::new(name.clone(), password.lines().next().unwrap_or_default().to_owned()));
-        }
-        Ok(builder.build())
     }
 }
 
@@ -285,7 +185,7 @@ impl Sender<'_> {
 pub async fn send_test(config: &Email, outbound: &Outbound, base: &str, to: &str) -> ApiResult<()> {
     let sender = Sender { config, outbound, id: key_of(typed_code()?), base };
     let sent = sender.send_or_fail(to, "Test e-mail", format!("This is a test: {base} can send e-mail.\n"));
-    let reason = match tokio::time::timeout(SMTP_TIMEOUT, sent).await {
+    let reason = match tokio::time::timeout(STEP_MAX, sent).await {
         Ok(Ok(())) => return Ok(()),
         Ok(Err(retry)) => retry.error,
         Err(_) => "the SMTP server does not respond".to_owned(),

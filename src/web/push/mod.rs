@@ -2,6 +2,8 @@
 
 mod encryption;
 mod keys;
+mod unsubscribe;
 
 pub use encryption::{is_valid_subscriber, message};
 pub use keys::{KeyCache, Keys, VapidTokens};
+pub use unsubscribe::Subscriber;

@@ -35,6 +35,7 @@ use gaggle_client::text::TextLimit;
 use gaggle_client::v2::admin_model::SiteInfo;
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
+use gaggle_engine::jobs::ServiceWatch;
 use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
 use gaggle_node::demo::DemoFolder;
@@ -77,6 +78,8 @@ pub struct Gateway {
     pub samples: Samples,
     /// The process that it runs in.
     pub process: Option<ProcessId>,
+    /// What it knows of e-mail, push and deliveries. It outlasts a change of the settings.
+    pub(crate) watches: Arc<[Mutex<ServiceWatch>; 3]>,
     /// Set only in the cluster of `gaggle up --demo`.
     pub demo: Option<DemoFolder>,
     pub(super) accounts: AccountCache,
@@ -117,6 +120,7 @@ impl Gateway {
             samples: Samples::default(),
             demo: None,
             process: None,
+            watches: Arc::default(),
             ip_blocks: IpBlocks::default(),
             tasks: Tracker::new(),
             rate_limits: RateLimits::new(topology.budgets.registrations_per_hour),

@@ -1,0 +1,168 @@
+//! Decides whether the failures of an outside service are the site's fault, or only those of some recipients.
+//!
+//! Only failures since the last success count. They are the site's fault if
+//!
+//! - the service has refused three attempts, as after a changed password, or has not worked for a grace period, and
+//! - the failures that may be due to their recipients have hit three who had no trouble before.
+//!
+//! A new post goes to many servers at once, and those that are down answer last. So such a failure does not count if
+//! the service has worked just before.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use gaggle_base::id::UserId;
+use gaggle_base::time::{Wall, micros};
+
+/// The refusals, and the recipients, that show a fault of the site.
+const EVIDENCE: usize = 3;
+/// The recipients whose trouble is remembered.
+const TROUBLED_MAX: usize = 100_000;
+
+/// An attempt that has failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ServiceFailure {
+    /// What the service has answered. It names no recipient.
+    pub answer: String,
+    /// Whether waiting is unlikely to help.
+    pub is_refusal: bool,
+    /// Set if the recipient may be the cause.
+    pub recipient: Option<UserId>,
+}
+
+/// The failures since the last success.
+#[derive(Debug)]
+struct Streak {
+    began: Wall,
+    last: Wall,
+    answer: String,
+    refusals: usize,
+    /// Up to [`EVIDENCE`] recipients. `None` once a failure was none of a recipient.
+    suspects: Option<BTreeSet<UserId>>,
+}
+
+/// What one gateway knows of one service.
+#[derive(Debug, Default)]
+pub struct ServiceWatch {
+    worked_at: Option<Wall>,
+    streak: Option<Streak>,
+    /// The recipients whose last attempt has failed.
+    troubled: BTreeSet<UserId>,
+}
+
+impl ServiceWatch {
+    /// When an attempt has last succeeded.
+    pub fn worked_at(&self) -> Option<Wall> {
+        self.worked_at
+    }
+
+    /// Notes a success, which may also be that of another gateway.
+    pub fn on_success(&mut self, at: Wall, recipient: Option<UserId>) {
+        self.worked_at = self.worked_at.max(Some(at));
+        self.streak.take_if(|streak| streak.last <= at);
+        if let Some(recipient) = recipient {
+            self.troubled.remove(&recipient);
+        }
+    }
+
+    /// Notes that a recipient had trouble before this gateway began to watch.
+    pub fn on_earlier_trouble(&mut self, recipient: UserId) {
+        if self.troubled.len() < TROUBLED_MAX {
+            self.troubled.insert(recipient);
+        }
+    }
+
+    /// Notes a failure. `grace` is as for [`Self::fault`].
+    pub fn on_failure(&mut self, now: Wall, failure: ServiceFailure, grace: Duration) {
+        let ServiceFailure { answer, is_refusal, recipient } = failure;
+        if let Some(recipient) = recipient {
+            if self.is_own_trouble(now, recipient, grace) {
+                return self.on_earlier_trouble(recipient);
+            }
+            self.on_earlier_trouble(recipient);
+        }
+
+        let suspects = Some(BTreeSet::new());
+        let streak = self.streak.get_or_insert_with(|| Streak {
+            began: now,
+            last: now,
+            answer: answer.clone(),
+            refusals: 0,
+            suspects,
+        });
+        streak.last = now;
+        streak.refusals += usize::from(is_refusal);
+        match (recipient, &mut streak.suspects) {
+            (Some(recipient), Some(suspects)) if suspects.len() < EVIDENCE => _ = suspects.insert(recipient),
+            (Some(_), _) => {}
+            (None, _) => {
+                streak.suspects = None;
+                streak.answer = answer;
+            }
+        }
+    }
+
+    /// Whether a failure of this recipient says nothing about the service.
+    fn is_own_trouble(&self, now: Wall, recipient: UserId, grace: Duration) -> bool {
+        let suspects = self.streak.as_ref().and_then(|streak| streak.suspects.as_ref());
+        if suspects.is_some_and(|suspects| suspects.contains(&recipient)) {
+            return false;
+        }
+        let has_just_worked = self.worked_at.is_some_and(|at| now.0.abs_diff(at.0) < micros(grace / 10));
+        has_just_worked || self.troubled.contains(&recipient)
+    }
+
+    /// The time of the last failure and the service's answer, if the fault is the site's. An outage must outlast `grace`.
+    pub fn fault(&self, grace: Duration) -> Option<(Wall, &str)> {
+        let Streak { began, last, answer, refusals, suspects } = self.streak.as_ref()?;
+        let is_lasting = *refusals >= EVIDENCE || last.0.saturating_sub(began.0) >= micros(grace);
+        let is_general = suspects.as_ref().is_none_or(|suspects| suspects.len() >= EVIDENCE);
+        (is_lasting && is_general).then_some((*last, answer))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GRACE: Duration = Duration::from_secs(600);
+
+    /// Plays attempts, each as its second, a sign and a recipient's letter. `+` succeeds, `!` is refused, and `?` has no
+    /// answer. Returns whether the site is at fault.
+    fn is_at_fault(attempts: &str) -> bool {
+        let mut watch = ServiceWatch::default();
+        for attempt in attempts.split(' ') {
+            let (second, rest) = attempt.split_at(attempt.find(['+', '!', '?']).unwrap());
+            let now = Wall(second.parse::<u64>().unwrap() * 1_000_000);
+            let recipient = rest.as_bytes().get(1).map(|letter| UserId([*letter; 16]));
+            if rest.starts_with('+') {
+                watch.on_success(now, recipient);
+            } else {
+                let failure = ServiceFailure { answer: "no".into(), is_refusal: rest.starts_with('!'), recipient };
+                watch.on_failure(now, failure, GRACE);
+            }
+        }
+        watch.fault(GRACE).is_some()
+    }
+
+    #[test]
+    fn only_a_lasting_and_general_failure_is_a_fault_of_the_site() {
+        for (what, attempts, expected) in [
+            ("a wrong password", "0+ 1! 11! 31!", true),
+            ("two refusals", "1! 11!", false),
+            ("a success ends it", "1! 11! 31! 71+", false),
+            ("a short outage", "0? 1? 2? 10? 599?", false),
+            ("a long outage", "0? 600?", true),
+            ("a dead recipient", "0!a 10!a 30!a 9000!a", false),
+            ("two dead recipients", "0?a 0?b 9000?a 9000?b", false),
+            ("nobody is reached", "0+a 100?a 100?b 100?c 700?a", true),
+            ("nobody is reached for a while", "0+a 100?a 100?b 100?c 699?a", false),
+            ("everybody refuses", "0!a 0!b 0!c", true),
+            ("three dead neighbours on a quiet night", "0+d 10?a 10?b 10?c 3600?a 3600?b 3600?c 7200?a", false),
+            ("three that were dead before the last success", "0?a 0?b 0?c 5+d 3600?a 3600?b 3600?c 7200?a", false),
+            ("three that had recovered", "0?a 0?b 0?c 5+a 5+b 5+c 3600?a 3600?b 3600?c 7200?a", true),
+        ] {
+            assert_eq!(is_at_fault(attempts), expected, "{what}");
+        }
+    }
+}

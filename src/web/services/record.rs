@@ -1,0 +1,69 @@
+//! Whether each outside service works, as all gateways know it.
+//!
+//! Any gateway may send the next message, and so may `gaggle alerts test`. So the state of a service is its newest event in
+//! the cluster's history, and every gateway raises the alarm from that.
+
+use gaggle_base::limits;
+use gaggle_base::time::Wall;
+use gaggle_engine::wire::events::{Event, EventKind, Recorded};
+use gaggle_net::tasks::spawn_blocking;
+use gaggle_node::files::EventFolder;
+
+/// What the event of a failure says was done.
+const RAISED: &str = "raised an alarm";
+
+/// The events about services. A service is named by the *subject* with which its events begin.
+pub(crate) struct Record {
+    folder: EventFolder,
+    /// The newest comes first.
+    events: Vec<Recorded>,
+}
+
+impl Record {
+    /// Reads this machine's replica of the history.
+    pub(crate) async fn load(folder: EventFolder) -> Self {
+        let read = folder.clone();
+        let is_wanted = |kind: &str| kind == EventKind::Alert.name();
+        let events = spawn_blocking(move || read.latest(limits::EVENTS_PER_KIND_MAX, is_wanted)).await;
+        Self { folder, events: events.unwrap_or_default() }
+    }
+
+    /// Whether any service has ever failed.
+    pub(crate) fn has_failures(&self) -> bool {
+        self.events.iter().any(is_failure)
+    }
+
+    pub(crate) fn newest(&self, subject: &str) -> Option<&Recorded> {
+        let start = format!("{subject} ");
+        self.events.iter().find(|event| event.found.starts_with(&start))
+    }
+
+    /// What is wrong with a service, if it fails.
+    pub(crate) fn failure(&self, subject: &str) -> Option<&str> {
+        self.newest(subject).filter(|event| is_failure(event)).map(|event| event.found.as_str())
+    }
+
+    /// Records an event if a service has begun to fail, gives another answer, or works again.
+    pub(crate) async fn set(&mut self, subject: &str, outcome: Result<(), &str>) {
+        let problem = outcome.err().map(|answer| format!("{subject} fails: {answer}"));
+        if problem.as_deref() == self.failure(subject) {
+            return;
+        }
+        let event = match problem {
+            Some(problem) => Event::new(EventKind::Alert, problem, RAISED),
+            None => Event::new(EventKind::Alert, format!("{subject} works again"), "cleared the alarm"),
+        };
+        tracing::warn!("{}", event.found);
+
+        let folder = self.folder.clone();
+        let after = self.newest(subject).map_or(Wall(0), |last| last.time);
+        // The task fails only if the process ends.
+        let _ = spawn_blocking(move || folder.record_after(&event, after)).await;
+        *self = Self::load(self.folder.clone()).await;
+    }
+}
+
+/// Whether an event says that its service fails.
+pub(crate) fn is_failure(event: &Recorded) -> bool {
+    event.done == RAISED
+}
