@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio_postgres::Transaction;
+use tokio_postgres::types::{ToSql, Type};
 
 use crate::clock::unix_time;
 use crate::export::line::{Event, Line, RecordValue};
@@ -73,7 +74,7 @@ impl Batch {
                 ON CONFLICT (person) DO UPDATE SET name = excluded.name WHERE gaggle_people.name <> excluded.name";
             let accounts: Vec<_> = self.accounts.keys().collect();
             let (names, times): (Vec<_>, Vec<_>) = self.accounts.values().map(|(name, at)| (name, at)).unzip();
-            to.execute(sql, &[&accounts, &names, &times]).await?;
+            to.execute_typed(sql, &[list(&accounts), list(&names), list(&times)]).await?;
         }
         if !self.posts.is_empty() {
             let sql = "INSERT INTO gaggle_posts SELECT a, b, c, d, e::timestamptz \
@@ -84,7 +85,7 @@ impl Batch {
             let texts: Vec<_> = self.posts.values().map(|post| &post.1).collect();
             let parents: Vec<_> = self.posts.values().map(|post| &post.2).collect();
             let times: Vec<_> = self.posts.values().map(|post| &post.3).collect();
-            to.execute(sql, &[&posts, &authors, &texts, &parents, &times]).await?;
+            to.execute_typed(sql, &[list(&posts), list(&authors), list(&texts), list(&parents), list(&times)]).await?;
         }
         if !self.edits.is_empty() {
             // Citus cannot cast a column to a time in an update, so the parameter is cast.
@@ -93,11 +94,11 @@ impl Batch {
                 WHERE post = batch.a AND (edited_at IS NULL OR edited_at <= batch.c OR edited_at > $4)";
             let posts: Vec<_> = self.edits.keys().collect();
             let (texts, times): (Vec<_>, Vec<_>) = self.edits.values().map(|(text, at)| (text, at)).unzip();
-            to.execute(sql, &[&posts, &texts, &times, &future()]).await?;
+            to.execute_typed(sql, &[list(&posts), list(&texts), list(&times), (&future(), Type::TIMESTAMPTZ)]).await?;
         }
         if !self.deletes.is_empty() {
             let posts: Vec<_> = self.deletes.iter().collect();
-            to.execute("DELETE FROM gaggle_posts WHERE post = ANY($1::text[])", &[&posts]).await?;
+            to.execute_typed("DELETE FROM gaggle_posts WHERE post = ANY($1::text[])", &[list(&posts)]).await?;
         }
         if !self.relations.is_empty() {
             let sql = "INSERT INTO gaggle_relations SELECT a, b, c, d, e::timestamptz \
@@ -108,7 +109,18 @@ impl Batch {
             let relations: Vec<_> = self.relations.keys().map(|key| &key.1).collect();
             let about: Vec<_> = self.relations.keys().map(|key| &key.2).collect();
             let (values, times): (Vec<_>, Vec<_>) = self.relations.values().map(|(value, at)| (value, at)).unzip();
-            to.execute(sql, &[&accounts, &relations, &about, &values, &times, &future()]).await?;
+            to.execute_typed(
+                sql,
+                &[
+                    list(&accounts),
+                    list(&relations),
+                    list(&about),
+                    list(&values),
+                    list(&times),
+                    (&future(), Type::TIMESTAMPTZ),
+                ],
+            )
+            .await?;
         }
         Ok(())
     }
@@ -117,6 +129,11 @@ impl Batch {
 /// A row with a later time was mirrored before the cluster corrected its date, and must not win over later changes.
 fn future() -> SystemTime {
     UNIX_EPOCH + unix_time() + limits::DATE_LEAD_MAX
+}
+
+/// A parameter that is a list of texts.
+fn list(texts: &(dyn ToSql + Sync)) -> (&(dyn ToSql + Sync), Type) {
+    (texts, Type::TEXT_ARRAY)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use tokio_postgres::Client as Database;
+use tokio_postgres::types::Type;
 
 use gaggle_base::time::Wall;
 
@@ -20,9 +21,8 @@ const SKEW: Duration = Duration::from_secs(60);
 pub(super) async fn correct(database: &Database, date: Wall, now: Wall) -> Result<(), tokio_postgres::Error> {
     let [date, now] = [date, now].map(|time| UNIX_EPOCH + Duration::from_micros(time.0));
     for (table, column) in COLUMNS {
-        database
-            .execute(&format!("UPDATE {table} SET {column} = $1 WHERE {column} > $2"), &[&date, &(now + SKEW)])
-            .await?;
+        let sql = format!("UPDATE {table} SET {column} = $1 WHERE {column} > $2");
+        database.execute_typed(&sql, &[(&date, Type::TIMESTAMPTZ), (&(now + SKEW), Type::TIMESTAMPTZ)]).await?;
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 //!
 //! Each page of an export becomes one transaction, which advances the cursor and writes one [`Batch`]. So every line is
 //! applied exactly once, whichever side is killed. The statements are plain SQL, so that compatible databases work too.
+//! None is prepared under a name, because a pool in transaction mode shares each connection among its clients.
 //!
 //! Private and direct posts never reach the mirror: it reads the export in [`Scope::Unrestricted`], from which the cluster
 //! omits them and every reference to them.
@@ -19,6 +20,7 @@ use std::time::Duration;
 
 use tokio_postgres::Client as Database;
 use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
 
 use crate::Work;
 use crate::error::Error;
@@ -168,7 +170,10 @@ impl Mirror<'_> {
         let reached = convert::to_text(&page.cursor);
         let transaction = database.transaction().await?;
         let advance = "UPDATE gaggle_cursor SET cursor = $3 WHERE cluster = $1 AND cursor = $2";
-        if transaction.execute(advance, &[&cluster, &stored, &reached]).await? == 0 {
+        let advanced = transaction
+            .execute_typed(advance, &[(&cluster, Type::TEXT), (&stored, Type::TEXT), (&reached, Type::TEXT)])
+            .await?;
+        if advanced == 0 {
             let error = Error::failed(format!("another mirror of {cluster} is writing to this database"));
             return Err(error.hint("stop one of the two").into());
         }
@@ -186,6 +191,9 @@ async fn stored_cursor(database: &Database, cluster: &str) -> Result<String, tok
         }
         database.batch_execute(CREATE_TABLES).await?;
     }
-    database.execute("INSERT INTO gaggle_cursor VALUES ($1, '') ON CONFLICT (cluster) DO NOTHING", &[&cluster]).await?;
-    database.query_one("SELECT cursor FROM gaggle_cursor WHERE cluster = $1", &[&cluster]).await?.try_get(0)
+
+    let insert = "INSERT INTO gaggle_cursor VALUES ($1, '') ON CONFLICT (cluster) DO NOTHING";
+    database.execute_typed(insert, &[(&cluster, Type::TEXT)]).await?;
+    let select = "SELECT cursor FROM gaggle_cursor WHERE cluster = $1";
+    database.query_typed_one(select, &[(&cluster, Type::TEXT)]).await?.try_get(0)
 }
