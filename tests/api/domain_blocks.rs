@@ -60,6 +60,8 @@ async fn a_block_removes_every_follower_at_that_server() {
     let spammer = id("u0@spam.example");
     ann.call("POST", &format!("/api/v1/accounts/{spammer}/follow"), "", &Value::Null);
 
+    let preview = ann.get(&format!("{BLOCKS}/preview?domain=Spam.example"));
+    assert_eq!(preview, json!({"following_count": 1, "followers_count": 120}));
     ann.call("POST", BLOCKS, "", &json!({"domain": "spam.example"}));
     let followers = ann.get(&format!("/api/v1/accounts/{}/followers", id("ann")));
     assert_eq!(Vec::from_iter(followers.as_array().unwrap().iter().map(|one| &one["acct"])), ["u0@notspam.example"]);

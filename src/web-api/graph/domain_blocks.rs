@@ -19,6 +19,7 @@ const PAGE_SIZE: PageSize = PageSize { default: 100, max: 200 };
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .get("/api/v1/domain_blocks", Scope("read:blocks"), list)
+        .get("/api/v1/domain_blocks/preview", Scope("write:blocks"), preview)
         .post("/api/v1/domain_blocks", Scope("write:blocks"), block)
         .delete("/api/v1/domain_blocks", Scope("write:blocks"), unblock)
 }
@@ -46,6 +47,14 @@ async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) 
     let found = if page.is_upwards() { &found[found.len() - count..] } else { &found[..count] };
     let domains = Vec::from_iter(found.iter().map(|(_, domain)| domain));
     Ok(with_links(json(&domains)?, &caller, &uri, page.links(found)))
+}
+
+/// How many follows a block would end.
+async fn preview(User(caller): User, Params(params): Params<DomainParams>) -> ApiResult {
+    let domain = params.normalised()?;
+    let following = domain_block::followed_at(&caller.client, &domain).await?;
+    let followers = domain_block::followers_at(&caller, &domain).await?;
+    json(&serde_json::json!({"following_count": following.len(), "followers_count": followers.len()}))
 }
 
 /// Blocks a server, and ends the follows between the user and its accounts. The block comes first: it already keeps

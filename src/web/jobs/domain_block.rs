@@ -37,30 +37,38 @@ async fn without_job(caller: &Caller, domain: &str) -> ApiResult<()> {
     }
     // A retry finds other accounts, so these writes must not take their ids from the request's key.
     let client = caller.client.clone().acting(None);
-    remove_followers(&client, domain, Related::To(format!("~{}", caller.me()?.user), Collection::Follow)).await?;
-    remove_followers(&client, domain, Related::FollowRequests).await?;
-    unfollow(&client, domain).await
+    let mut followers = followers_at(caller, domain).await?;
+    followers.extend(listed_at(&client, domain, Related::FollowRequests).await?);
+    client.write_in_batches(followers.into_iter().map(Operation::RemoveFollower).collect()).await?;
+    let followed = followed_at(&client, domain).await?;
+    Ok(client.write_in_batches(followed.into_iter().map(Operation::unfollow).collect()).await?)
 }
 
-async fn remove_followers(client: &Client, domain: &str, list: Related) -> ApiResult<()> {
+/// The handles of the caller's followers at a domain.
+pub async fn followers_at(caller: &Caller, domain: &str) -> ApiResult<Vec<String>> {
+    listed_at(&caller.client, domain, Related::To(format!("~{}", caller.me()?.user), Collection::Follow)).await
+}
+
+async fn listed_at(client: &Client, domain: &str, list: Related) -> ApiResult<Vec<String>> {
+    let mut handles = Vec::new();
     let mut before = None;
     loop {
         let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
-        let Some(last) = page.last() else { return Ok(()) };
+        let Some(last) = page.last() else { return Ok(handles) };
         before = Some(last.user);
-        client.write_in_batches(handles_at(domain, page).map(Operation::RemoveFollower).collect()).await?;
+        handles.extend(handles_at(domain, page));
     }
 }
 
-/// Reads the user's records, because the list of followed accounts lacks pending requests.
-async fn unfollow(client: &Client, domain: &str) -> ApiResult<()> {
+/// The handles at a domain that a user follows, or has asked to. The list of followed accounts would lack the latter.
+pub async fn followed_at(client: &Client, domain: &str) -> ApiResult<Vec<String>> {
     let name = |(key, _, _)| if let RecordKey::Account(user) = key { Some(format!("~{user}")) } else { None };
     let names = Vec::from_iter(client.own_records(Collection::Follow).await?.into_iter().filter_map(name));
+    let mut handles = Vec::new();
     for names in names.chunks(limits::ANSWER_PEOPLE_MAX) {
-        let page = client.profiles(Query::Profiles(names.to_vec())).await?;
-        client.write_in_batches(handles_at(domain, page).map(Operation::unfollow).collect()).await?;
+        handles.extend(handles_at(domain, client.profiles(Query::Profiles(names.to_vec())).await?));
     }
-    Ok(())
+    Ok(handles)
 }
 
 fn handles_at(domain: &str, profiles: Vec<Profile>) -> impl Iterator<Item = String> {
