@@ -74,7 +74,17 @@ impl Client {
     /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
     #[doc(hidden)]
     pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
-        let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
+        let mut unused = post.media.clone();
+        if !unused.is_empty() {
+            // The post that replaces it may have the same attachments.
+            let all = self.own_records(Collection::ScheduledPost).await?.into_iter();
+            let others = all.filter(|(other, ..)| *other != RecordKey::Id(key));
+            for other in others.filter_map(|(.., value)| value.get::<ScheduledPost>()) {
+                unused.retain(|id| !other.media.contains(id));
+            }
+        }
+
+        let media = unused.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
         self.write_all(
             media.chain([Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off)]).collect(),
         )

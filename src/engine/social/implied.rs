@@ -74,6 +74,9 @@ pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         (_, Payload::Record(Record { collection: Collection::Password, value, .. })) => {
             (cx.user, of_records(browsers::logouts(cx, value)))
         }
+        (_, Payload::Record(record)) if record.collection == Collection::ScheduledMedia => {
+            (cx.user, of_records(redraft::keep_scheduled(cx, next, record)))
+        }
         (_, Payload::Record(record)) => (cx.user, withdrawal::implied(cx, record)),
         (_, _) => return Vec::new(),
     };

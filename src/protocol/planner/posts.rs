@@ -150,7 +150,8 @@ fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(New
     Ok((post, inherited))
 }
 
-/// The chosen attachments. Each is one of the `current` ones, or an upload of the caller.
+/// The chosen attachments. Each is one of the `current` ones, an upload of the caller, or an attachment
+/// of one of the caller's scheduled posts, which an app is about to replace.
 fn attachments(
     facts: &mut dyn Facts,
     media: &[MediaChoice],
@@ -163,7 +164,12 @@ fn attachments(
     let resolve = |choice: &MediaChoice| {
         let mut attachment = match current.iter().find(|attachment| attachment.files.id == choice.id) {
             Some(attachment) => attachment.clone(),
-            None => facts.record(Collection::Upload, choice.id.key())?.get().ok_or(Reason::UnknownUpload)?,
+            None => match facts.record(Collection::Upload, choice.id.key())?.get() {
+                Some(upload) => upload,
+                None => {
+                    facts.record(Collection::ScheduledMedia, choice.id.key())?.get().ok_or(Reason::UnknownUpload)?
+                }
+            },
         };
         choice.apply(&mut attachment);
         Ok(attachment)

@@ -84,17 +84,15 @@ fn unknown_upload(id: MediaId) -> Refusal {
     bad_request(format!("the upload {id} is unknown, already used, or more than a day old: upload the file again"))
 }
 
-/// Rejects files that are not those of a finished, live upload of the caller, or of the scheduled post that a job
-/// publishes. An import has just stored its files.
+/// Rejects files that are not those of a finished, live upload of the caller, or of one of the caller's
+/// scheduled posts. An import has just stored its files.
 pub(crate) fn check_attachable(cx: Context<'_>, files: &MediaFiles) -> Result<(), Refusal> {
     if files.original.is_none() {
         return Err(bad_request(format!("the upload {} is still being processed: try again in a moment", files.id)));
     }
     let is_scheduled = |known: &Reference| matches!(known.referrer, Referrer::Record(Collection::ScheduledMedia, _));
     let allows = |known: &Reference| {
-        (known.is_upload() || (cx.is_job() && is_scheduled(known)))
-            && known.files == *files
-            && known.is_usable(cx.rows, cx.wall)
+        (known.is_upload() || is_scheduled(known)) && known.files == *files && known.is_usable(cx.rows, cx.wall)
     };
     let is_allowed = cx.is_import() || references(cx.rows, cx.user, files.id).iter().any(allows);
     if is_allowed { Ok(()) } else { Err(unknown_upload(files.id)) }
