@@ -4,6 +4,7 @@
 
 use std::io::{IsTerminal, Read};
 
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::mpsc;
 
 use crate::failure::Failure;
@@ -45,6 +46,18 @@ pub(crate) struct Line {
     pub(crate) number: u64,
     /// Without its end; a failure if it cannot be decoded or is too long.
     pub(crate) text: Result<String, Failure>,
+}
+
+/// Whether a program or a file has input for us, or may still write some. It reads nothing.
+pub(crate) fn is_piped() -> bool {
+    let input = std::io::stdin();
+    if input.is_terminal() {
+        return false;
+    }
+    let has_bytes = rustix::io::ioctl_fionread(&input).is_ok_and(|bytes| bytes > 0);
+    // An input that has ended counts as readable.
+    let is_silent = poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) == Ok(0);
+    has_bytes || is_silent
 }
 
 /// Reads the lines of standard input.

@@ -171,7 +171,13 @@ impl CliCommand for Post {
     fn run(self, context: &Context) -> Result<(), Failure> {
         if !self.attach.is_empty() {
             let post = self.check_attachments()?;
-            return as_person(context, async |session| self.post_with_attachments(session, post).await);
+            as_person(context, async |session| self.post_with_attachments(session, post).await)?;
+            // A script may run this in a loop that reads standard input itself, so that is not taken for the text.
+            if self.text.is_empty() && input::is_piped() {
+                let message = "standard input was ignored; to post it with a file, pass \"$(cat)\" as the text";
+                context.output.notice("input-ignored", message);
+            }
+            return Ok(());
         }
         if self.text == "-" {
             return as_person(context, async |session| self.post_lines(context.output, session).await)
