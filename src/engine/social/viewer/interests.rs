@@ -12,7 +12,10 @@ use crate::social::moderation;
 use crate::social::tables::calendar;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::follows::Follows;
+use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::Ids;
+use crate::social::tables::spellings::TagIndex;
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{backdated, posts, records};
 use gaggle_base::build;
@@ -22,7 +25,7 @@ use gaggle_base::time::{Hlc, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 use gaggle_protocol::unknown_variant;
 
 /// The mutes and follows of one user. Each is looked up when a post needs it, because there may be thousands.
@@ -82,12 +85,12 @@ impl<'a> Interests<'a> {
     /// Whether a post belongs in the home timeline, given that it came by a followed account (`by`, who wrote or boosted
     /// it) or a followed hashtag.
     pub(crate) fn wants(&self, by: UserId, post: &Rendered) -> bool {
-        let details = post.details();
-        self.wants_details(by, details) && (details.boosted_by.is_none() || !self.is_repeat(by, post))
+        self.wants_details(by, &post.post) && (post.details().boosted_by.is_none() || !self.is_repeat(by, post))
     }
 
     /// The cheap part of [`Self::wants`]: no hidden accounts, and no replies to or unlisted posts of unfollowed ones.
-    pub(super) fn wants_details(&self, by: UserId, details: &PostDetails) -> bool {
+    pub(super) fn wants_details(&self, by: UserId, post: &PostView) -> bool {
+        let details = &post.details;
         let is_listed = || match details.visibility() {
             Visibility::Unlisted => self.is_own_or_followed(details.user),
             Visibility::Public => !self.is_limited(details.user),
@@ -97,7 +100,27 @@ impl<'a> Interests<'a> {
         !self.hides(by)
             && !self.hides(details.user)
             && (self.is_involved(details) || !details.mentioned_ids().any(|user| self.hides(user)))
-            && (details.boosted_by.is_some() || (self.wants_reply(details) && is_listed()))
+            && (details.boosted_by.is_some()
+                || ((self.wants_reply(details) || self.follows_tag_of(post)) && is_listed()))
+    }
+
+    /// Whether the user has followed a hashtag of a post since before it was written. Whom it replies to is then irrelevant.
+    fn follows_tag_of(&self, post: &PostView) -> bool {
+        let rows = self.view.rows;
+        if post.details.audience.is_some() || !self.view.has_written(self.user, Collection::FollowTag) {
+            return false;
+        }
+        let found = posts::find(rows, &post.post_id());
+        let Some((at, Some(post))) = found.map(|(at, row)| (at, PostRow::decode(&row).and_then(PostRow::into_post)))
+        else {
+            return false;
+        };
+
+        let followed = TagIndex::followed(rows);
+        let spellings = |topic| if let Topic::Hashtag(tag) = topic { followed.spellings(&tag) } else { Vec::new() };
+        let mut keys =
+            posts::named(&post).flat_map(spellings).filter_map(|tag| Some(RecordKey::Tag(tag.try_into().ok()?)));
+        keys.any(|key| self.view.on_since(self.user, Collection::FollowTag, &key).is_some_and(|since| since < at))
     }
 
     fn is_involved(&self, details: &PostDetails) -> bool {

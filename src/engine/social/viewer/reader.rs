@@ -9,7 +9,7 @@ use crate::social::tables::names;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, Visibility};
 use gaggle_protocol::model::record::operator_id;
-use gaggle_protocol::model::requests::response::{PostDetails, PostView};
+use gaggle_protocol::model::requests::response::PostView;
 
 /// What a list omits, besides what the viewer may not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
 
     /// Whether an item has a post that [`Self::read`] would consider. This is cheaper, because it counts nothing.
     pub(crate) fn has(&mut self, item: &Item) -> bool {
-        self.renderer.uncounted(item).is_some_and(|post| self.accepts(item, post.details()))
+        self.renderer.uncounted(item).is_some_and(|post| self.accepts(item, post.view()))
     }
 
     /// The post of an item, unless the viewer may not read it or the filter omits it. The caller sets the cursor.
@@ -96,14 +96,14 @@ impl<'a> Reader<'a> {
         // A search reads many posts once.
         let is_cached = !matches!(self.filter, Filter::Removed | Filter::Search);
         let rendered = if let Some(cached) = is_cached.then(|| self.viewer.cached(item)).flatten() {
-            cached.filter(|post| self.accepts(item, post.details()))?
+            cached.filter(|post| self.accepts(item, &post.post))?
         } else {
             let post = if self.filter == Filter::Removed {
                 self.renderer.unmoderated(item)
             } else {
                 self.renderer.uncounted(item)
             };
-            let post = post.filter(|post| self.accepts(item, post.details()))?;
+            let post = post.filter(|post| self.accepts(item, post.view()))?;
             self.renderer.counted(post)
         };
         if matches!(self.filter, Filter::Home | Filter::HomeWithHistory) && !self.interests.wants(item.user, &rendered)
@@ -114,7 +114,8 @@ impl<'a> Reader<'a> {
         (self.filter != Filter::Search || self.is_searchable(&post)).then_some(post)
     }
 
-    fn accepts(&self, item: &Item, details: &PostDetails) -> bool {
+    fn accepts(&self, item: &Item, post: &PostView) -> bool {
+        let details = &post.details;
         self.viewer.may_see(details)
             && match self.filter {
                 Filter::Nothing | Filter::Boosts => true,
@@ -131,7 +132,7 @@ impl<'a> Reader<'a> {
                         && !self.interests.is_limited(details.user)
                 }
                 Filter::Home | Filter::HomeWithHistory => {
-                    self.interests.wants_details(item.user, details)
+                    self.interests.wants_details(item.user, post)
                         && self.viewer.preferences.home_admits(item.user, details)
                 }
                 Filter::List(id) => self.viewer.preferences.list_admits(id, item.user, details),

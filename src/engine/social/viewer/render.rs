@@ -99,8 +99,8 @@ impl Viewer<'_> {
 pub(super) struct Uncounted(PostView, Option<PostId>);
 
 impl Uncounted {
-    pub(super) fn details(&self) -> &PostDetails {
-        &self.0.details
+    pub(super) fn view(&self) -> &PostView {
+        &self.0
     }
 }
 
