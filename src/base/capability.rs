@@ -114,3 +114,5 @@ pub const QUIET_STREAMS: u16 = limits::VERSION_16;
 pub const LONG_TEXTS: u16 = limits::VERSION_16;
 /// The write of a late request takes effect at the time of its arrival, whatever its place in the log.
 pub const LATE_ACTS: u16 = limits::VERSION_17;
+/// A short video without sound is marked as an animation.
+pub const LOOPS: u16 = limits::VERSION_17;

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::detect::{Container, detect};
 use super::model::{INPUT, Limits, MediaError, Processed, Purpose};
-use super::{picture, video};
+use super::{mp3, picture, video};
 
 /// The first argument of the child. It is not a command: only the same binary may rely on it.
 pub(super) const ARGUMENT: &str = "--internal-process-media";
@@ -79,7 +79,13 @@ fn restrict(Task { limits, cpu_seconds, .. }: &Task) -> std::io::Result<()> {
 
 /// Processes the input in `folder`.
 pub(super) fn process(Task { purpose, limits, .. }: &Task, folder: &Path) -> Result<Processed, MediaError> {
-    let bytes = fs::read(folder.join(INPUT))?;
+    let mut bytes = fs::read(folder.join(INPUT))?;
+    let tag = mp3::tag_bytes(&bytes);
+    if tag > 0 && matches!(detect(bytes.get(tag..).unwrap_or_default(), *purpose), Ok(Container::Foreign(_))) {
+        bytes.drain(..tag);
+        fs::write(folder.join(INPUT), &bytes)?;
+    }
+
     match detect(&bytes, *purpose)? {
         Container::Picture(format) => picture::process(&bytes, format, *purpose, limits.picture_pixels, folder),
         container @ (Container::Mp4 | Container::WebM | Container::Mp3 | Container::Foreign(_)) => {

@@ -99,6 +99,9 @@ pub struct Processed {
     pub blurhash: Option<String>,
     /// The length of a video or of audio, if its container states it.
     pub duration_ms: Option<u32>,
+    /// Whether it is a short video without sound.
+    #[serde(default)]
+    pub is_loop: bool,
 }
 
 /// Why a file was not processed. Each message is a sentence for the user, without the final full stop.

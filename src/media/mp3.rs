@@ -11,13 +11,19 @@ const BIT_RATES: [[usize; 15]; 2] = [
 /// The sample rates of MPEG 1. MPEG 2 halves them, and MPEG 2.5 halves them again.
 const SAMPLE_RATES: [usize; 3] = [44_100, 48_000, 32_000];
 
+/// The length of the ID3 tags at the start of a file. Some programs put them before other formats too.
+pub(super) fn tag_bytes(file: &[u8]) -> usize {
+    let mut end = 0;
+    while let Some([b'I', b'D', b'3', _, _, flags, size @ ..]) = file.get(end..end + 10) {
+        let footer = if flags & 0x10 == 0 { 0 } else { 10 };
+        end += 10 + footer + size.iter().fold(0, |size, byte| size << 7 | usize::from(byte & 0x7f));
+    }
+    end
+}
+
 /// Removes everything but the frames from a file.
 pub(super) fn strip(file: &mut Vec<u8>) -> Result<Streams, MediaError> {
-    let mut start = 0;
-    while let Some([b'I', b'D', b'3', _, _, flags, size @ ..]) = file.get(start..start + 10) {
-        let footer = if flags & 0x10 == 0 { 0 } else { 10 };
-        start += 10 + footer + size.iter().fold(0, |size, byte| size << 7 | usize::from(byte & 0x7f));
-    }
+    let mut start = tag_bytes(file);
     start += file.iter().skip(start).take_while(|byte| **byte == 0).count();
     let mut end = start;
     let mut micros = 0;

@@ -14,6 +14,32 @@ pub(super) fn strip(file: &mut [u8]) -> Result<Streams, MediaError> {
     strip_checked(file).ok_or_else(|| MediaError::damaged("its MP4 structure is incomplete"))
 }
 
+/// Whether these first bytes of a file are those of an MP4 animation. It decodes nothing, so it needs no child process.
+pub fn starts_loop(head: &[u8]) -> bool {
+    tracks_in(head).is_some_and(|streams| streams.is_loop())
+}
+
+/// The kinds of tracks and the duration, if the start of a file has its whole description.
+fn tracks_in(head: &[u8]) -> Option<Streams> {
+    let mut start = 0_usize;
+    while head.get(start..)?.get(4..8)? != b"moov" {
+        start = start.checked_add(usize_at(head, start).filter(|size| *size >= 8)?)?;
+    }
+    let end = start.checked_add(usize_at(head, start)?).filter(|end| *end <= head.len())?;
+    let movie = children(head, start..end)?.pop()?;
+
+    let mut streams = Streams::new(Format::Mp4, Format::M4a);
+    streams.duration_ms = duration_ms(body(head, &movie, &[b"mvhd"])?);
+    for track in children(head, movie.body)?.iter().filter(|atom| &atom.kind == b"trak") {
+        match body(head, track, &[b"mdia", b"hdlr"])?.get(8..12)? {
+            b"vide" => streams.video.push(Codec::Other),
+            b"soun" => streams.audio.push(Codec::Other),
+            _ => {}
+        }
+    }
+    Some(streams)
+}
+
 fn strip_checked(file: &mut [u8]) -> Option<Streams> {
     let top = children(file, 0..file.len())?;
     let movie = top.iter().find(|atom| &atom.kind == b"moov")?;

@@ -90,7 +90,7 @@ pub(super) fn process(
     };
     let still = if purpose == Purpose::Header { &picture } else { &small };
     let preview = wants_preview.then(|| write(still, ImageFormat::Jpeg, &folder.join(PREVIEW))).transpose()?;
-    Ok(Processed { output, preview, blurhash: blurhash(&small), duration_ms: None })
+    Ok(Processed { output, preview, blurhash: blurhash(&small), duration_ms: None, is_loop: false })
 }
 
 /// Writes a frame of a video, given as a PNG, as the preview in `folder`. Returns its blurhash too.

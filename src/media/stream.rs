@@ -12,6 +12,9 @@ pub(super) enum Codec {
     Other,
 }
 
+/// The longest animation. A longer silent video may well be in sign language, and needs its controls.
+const LOOP_MS_MAX: u32 = 20_000;
+
 /// The tracks of a file.
 #[derive(Debug, Clone)]
 pub(super) struct Streams {
@@ -44,6 +47,11 @@ impl Streams {
             self.size = size;
         }
         self.video.push(codec);
+    }
+
+    /// Whether it is an animation, which apps play in a loop.
+    pub(super) fn is_loop(&self) -> bool {
+        !self.video.is_empty() && self.audio.is_empty() && self.duration_ms.is_some_and(|ms| ms <= LOOP_MS_MAX)
     }
 
     /// The displayed size. A decoded frame overrules the container, because the codec or a rotation may set the shape too.

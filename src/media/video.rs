@@ -98,7 +98,7 @@ pub(super) fn process(
     let preview = frame.map(|png| picture::preview_of_frame(&png, VIDEO_PIXELS_MAX, folder)).transpose()?;
     let (preview, blurhash) = preview.map_or((None, None), |(preview, blurhash)| (Some(preview), blurhash));
     let output = Rendition { format: streams.format(), size: streams.size_shaped_like(preview.map(|one| one.size)) };
-    Ok(Processed { output, preview, blurhash, duration_ms: streams.duration_ms })
+    Ok(Processed { output, preview, blurhash, duration_ms: streams.duration_ms, is_loop: streams.is_loop() })
 }
 
 /// Writes the file without its metadata as the output, unless its container always needs conversion.

@@ -89,6 +89,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("responses-8beed278.txt", "fffe43109c6b312edfcad28b027e854c6ee183fdbb74a5933d94ddaf1112375d"),
     ("wire-17-acts.txt", "9b984916b53358532c32d1d96e2697ee7032652420f72c6c3c857604097c2be9"),
     ("host-version-17.txt", "3deb3c26997fe9080b2a5438b1a3aca72dba69fff8272b079b0d197db99f58ba"),
+    ("wire-17-loops.txt", "169fc71ee8121c0da92f2feb8a798bc5f09509a4ca529aeb072df6f2b9b09d18"),
 ];
 
 #[test]

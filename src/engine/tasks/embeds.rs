@@ -1,13 +1,16 @@
-//! The jobs that posts and votes cause: the end of a poll, and the preview of a link.
+//! The jobs that posts and votes cause: the end of a poll, the preview of a link, and the search for animations.
 
+use crate::replica::meta;
 use crate::social::dates;
 use crate::social::polls;
 use crate::social::posts::links;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, records, remote};
+use crate::social::tables::{names, posts, records, remote};
 use crate::social::viewer::embeds;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, Task};
@@ -39,7 +42,7 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
         }
         Payload::Record(Record {
             collection: Collection::Boost, key: RecordKey::Post(post), value: Value::On, ..
-        }) if is_remote(view, post) => Vec::from_iter(preview(view, entry, post)),
+        }) if is_remote(view, post) => preview(view, entry, post).into_iter().chain(loops(view, entry, post)).collect(),
         Payload::Record(Record { collection: Collection::Vote, key: RecordKey::Post(post), .. }) => {
             Vec::from_iter(end(view, entry, post, entry.user))
         }
@@ -70,6 +73,7 @@ fn of_remote(view: View<'_>, entry: &Entry, post: &PostId) -> Vec<Job> {
     voters
         .filter_map(|voter| end(view, entry, post, voter))
         .chain(is_wanted.then(|| preview(view, entry, post)).flatten())
+        .chain(is_wanted.then(|| loops(view, entry, post)).flatten())
         .collect()
 }
 
@@ -85,4 +89,16 @@ fn preview(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
     let link =
         links::previewed(view.rows, post).filter(|link| embeds::link_preview(view.rows, post, link).is_none())?;
     Some(Job::new(Task::Preview(post.clone(), link, entry.hlc), dates::of(view.rows, entry.hlc)))
+}
+
+/// The job that looks at the videos of a remote post. Its timestamp is that of the post's version, so boosts share one.
+fn loops(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
+    let rows = view.rows;
+    if meta::version(rows) < capability::LOOPS {
+        return None;
+    }
+    let content = remote::view(rows, post, remote::federated(rows, post)?.as_ref()).remote?;
+    let version = posts::last_edit(rows, post).unwrap_or(Hlc::ZERO);
+    let has_video = content.media.iter().any(|media| media.kind == "video");
+    has_video.then(|| Job::new(Task::FindLoops(post.clone(), version), dates::of(rows, entry.hlc)))
 }

@@ -397,6 +397,10 @@ collections! {
         /// A part of an activity that the site forwards, or an empty marker that it has been queued.
         Forwarded = 187,
     }
+    since gaggle_base::capability::LOOPS => {
+        /// The hashes of the URLs of those videos of a remote post that are animations.
+        Loops = 188,
+    }
 }
 
 impl Serialize for Collection {

@@ -70,6 +70,9 @@ pub enum Task {
     /// Fetches a remote post until it is gone, has an edit of this date, or a deadline has passed. Since cluster version 16.
     #[n(187)]
     Refetch(#[n(0)] PostId, #[n(1)] Option<Wall>, #[n(2)] Wall),
+    /// Finds the animations among the videos of a remote post, as of its edit with this timestamp. Since cluster version 17.
+    #[n(188)]
+    FindLoops(#[n(0)] PostId, #[n(1)] Hlc),
 }
 
 /// What an e-mail to a user says. A job's record is never erased, so it holds no address.
@@ -106,7 +109,8 @@ impl Task {
             return request_id("job", Self::EndPoll(post.clone(), *user, Wall(0), Hlc::ZERO).key());
         }
         // With such an id, the preview of a remote post expires after that post.
-        if matches!(self, Self::Preview(post, ..) if activity_id::parse(&post.request).is_some()) {
+        if matches!(self, Self::Preview(post, ..) | Self::FindLoops(post, _) if activity_id::parse(&post.request).is_some())
+        {
             return Purpose::Activity.id(self.key());
         }
         if let Self::Publish(_, key) = self { request_id(SCHEDULED, *key) } else { request_id("job", self.key()) }
@@ -127,7 +131,7 @@ impl Task {
             // After an upgrade, the scan passes decisions and changes of long ago.
             Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
             Self::AnnounceSeverance(_) => false,
-            Self::AutoDelete(..) | Self::Refetch(..) => true,
+            Self::AutoDelete(..) | Self::Refetch(..) | Self::FindLoops(..) => true,
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

@@ -16,6 +16,7 @@ pub use super::operator_record::OperatorRecord;
 use super::posts::post::PostId;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
+use crate::model::media::attachment::has_loop;
 use gaggle_base::convert::join;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -193,6 +194,9 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if has_loop(&self.attachment()) {
+            return limits::VERSION_17;
+        }
         if self.is_large() {
             return limits::VERSION_16;
         }

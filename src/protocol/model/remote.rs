@@ -233,7 +233,7 @@ pub struct RemoteDetails {
 pub struct RemoteMedia {
     #[n(0)]
     pub url: String,
-    /// `image`, `video`, `audio` or `unknown`.
+    /// `image`, `video`, `audio` or `unknown`. A rendered post has `gifv` for a video that is an animation.
     #[n(1)]
     pub kind: String,
     #[n(2)]

@@ -56,7 +56,7 @@ pub fn attachment(attachment: &Attachment, owner: UserId, base: &str) -> Value {
     }
     json!({
         "id": files.id.to_string(),
-        "type": attachment.kind(),
+        "type": if attachment.is_loop == Some(true) { "gifv" } else { attachment.kind() },
         "url": original,
         "preview_url": preview,
         "remote_url": null,

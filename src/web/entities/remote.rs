@@ -32,7 +32,7 @@ pub(super) fn attachment(media: &RemoteMedia, owner: &str, base: &str) -> Value 
         "id": key_of(&media.url).to_string(),
         "type": media.kind,
         "url": if media.kind == "unknown" { &media.url } else { &original },
-        "preview_url": matches!(media.kind.as_str(), "image" | "video").then_some(preview),
+        "preview_url": matches!(media.kind.as_str(), "image" | "video" | "gifv").then_some(preview),
         "remote_url": media.url,
         "preview_remote_url": null,
         "text_url": null,

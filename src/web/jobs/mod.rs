@@ -3,6 +3,7 @@
 pub(crate) mod auto_delete;
 pub mod bulk;
 pub mod domain_block;
+mod loops;
 mod page_summary;
 mod poll_end;
 pub mod preview;

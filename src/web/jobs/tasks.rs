@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::auto_delete;
 use super::push::{Message, Pusher};
 use super::slot::Slot;
-use super::{poll_end, preview, publish, severance, twins};
+use super::{loops, poll_end, preview, publish, severance, twins};
 use crate::alerts::delivery;
 use crate::error::ApiError;
 use crate::federation::forwarded;
@@ -37,6 +37,7 @@ pub(super) async fn perform(
             Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)
         }
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
+        Task::FindLoops(post, _) => Ok(Box::pin(loops::run(gateway, post, task.request_id())).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
         Task::Letter(user, cause, letter) => letters::run(gateway, task.key(), *user, *cause, letter).await,

@@ -63,7 +63,7 @@ pub(crate) fn holds(
     if let Payload::Record(Record { collection, key, value, .. }) = payload {
         match (collection, key) {
             // Nobody has asked for it, and it expires with its post.
-            (Collection::LinkPreview, _) => {}
+            (Collection::LinkPreview | Collection::Loops, _) => {}
             (_, RecordKey::Account(user) | RecordKey::Post(PostId { author: user, .. })) => _ = accounts.insert(*user),
             (Collection::Report, _) => accounts.extend(value.get::<Report>().map(|report| report.account)),
             (Collection::ScheduledPost, _) if let Some(ScheduledPost { post, .. }) = value.get() => {

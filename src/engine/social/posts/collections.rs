@@ -13,6 +13,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::LinkPreview, Post, typed::<LinkPreview>(), Operators, Local)
         .verb("preview", "previewed")
         .admission(admit_preview),
+    declare(Collection::Loops, Post, typed::<Vec<UserId>>(), Operators, Local).verb("loop", "looped"),
     declare(Collection::Exclusions, Id, large::<ExclusionNode>(), Operators, Local).admission(only_primary),
     declare(Collection::PostAttempt, OwnPost, typed::<Attempt>(), Owner(ANY), Local)
         .flags(&[KeepsHistory])

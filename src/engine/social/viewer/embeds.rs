@@ -12,7 +12,8 @@ use gaggle_protocol::model::posts::poll::{PollView, Vote};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::posts::preview::LinkPreview;
 use gaggle_protocol::model::posts::quote::QuotePolicy;
-use gaggle_protocol::model::record::{RecordKey, operator_id};
+use gaggle_protocol::model::record::{RecordKey, key_of, operator_id};
+use gaggle_protocol::model::remote::RemoteMedia;
 use gaggle_protocol::model::remote::RemoteTally;
 
 /// Whether the end of a post's poll has been recorded.
@@ -71,6 +72,17 @@ pub(crate) fn quote_policy(rows: &dyn Rows, post: &PostId, written: Option<Quote
 pub(super) fn is_revoked(rows: &dyn Rows, quoted_author: UserId, quote: PostId) -> bool {
     records::last(rows, quoted_author, Collection::QuoteRevocation, &RecordKey::Post(quote))
         .is_some_and(|(_, row)| row.is_on())
+}
+
+/// Marks those videos of a remote post that a job has found to be animations.
+pub(super) fn mark_loops(rows: &dyn Rows, post: &PostId, media: &mut [RemoteMedia]) {
+    for video in media.iter_mut().filter(|one| one.kind == "video") {
+        let stored = records::last(rows, operator_id(), Collection::Loops, &RecordKey::Post(post.clone()));
+        let loops: Vec<UserId> = stored.and_then(|(_, row)| row.record.value.get()).unwrap_or_default();
+        if loops.contains(&key_of(&video.url)) {
+            "gifv".clone_into(&mut video.kind);
+        }
+    }
 }
 
 /// The preview that was fetched for a post, unless an edit has changed its link since.

@@ -285,6 +285,9 @@ impl<'a> Renderer<'a> {
         };
         post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
         let details = &mut post.details;
+        if let Some(content) = details.federated.as_mut().and_then(|federated| federated.remote.as_mut()) {
+            embeds::mark_loops(rows, &id, &mut content.media);
+        }
         details.quote_policy = Some(match details.audience {
             Some(_) => QuotePolicy::Nobody,
             None => embeds::quote_policy(rows, &id, details.quote_policy),

@@ -7,6 +7,9 @@ use gaggle_base::build;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::media::attachment::Attachment;
+use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::remote::FederatedView;
@@ -31,4 +34,17 @@ fn late_acts_and_the_dates_of_remote_edits_have_their_golden_bytes() {
         sample("FederatedView", Value::of(&view)),
     ];
     check("wire-17-acts.txt", samples);
+}
+
+#[test]
+fn animations_and_the_time_of_a_read_have_their_golden_bytes() {
+    let files = MediaFiles::from_parts(MediaId::new([1; 16]), None, None);
+    let loops: Record = Record::from_parts(Collection::Loops, RecordKey::Post(post_id()), Value::of(&vec![user()]));
+    let samples = vec![
+        sample("Attachment", Value::of(&build!(Attachment { is_loop: Some(true), ..Attachment::new(files) }))),
+        sample("Record.loops", loops),
+        sample("Task.find_loops", Value::of(&Task::FindLoops(post_id(), Hlc(3)))),
+        sample("ActTerms", Value::of(&build!(ActTerms { read_at: Some(Wall(2)), ..ActTerms::default() }))),
+    ];
+    check("wire-17-loops.txt", samples);
 }

@@ -41,6 +41,10 @@ pub struct Attachment {
     #[n(7)]
     #[doc(hidden)]
     pub processing: Option<Processing>,
+    /// Set for a short video without sound, which is played in a loop. Since version 17.
+    #[n(8)]
+    #[doc(hidden)]
+    pub is_loop: Option<bool>,
 }
 
 /// The state of an upload that is being processed, or whose processing has failed.
@@ -68,6 +72,7 @@ impl Attachment {
             description: None,
             focus: None,
             processing: None,
+            is_loop: None,
         }
     }
 
@@ -135,4 +140,9 @@ pub(crate) fn check_all(attachments: &[Attachment]) -> Result<(), &'static str> 
 pub(crate) fn are_large(attachments: &[Attachment], other_bytes: usize) -> bool {
     attachments.iter().any(Attachment::is_large)
         || tagged::encode(&attachments).len() + other_bytes > limits::POST_BYTES_MAX
+}
+
+/// Whether a process before version 17 rejects these attachments.
+pub(crate) fn has_loop<'a>(attachments: impl IntoIterator<Item = &'a Attachment>) -> bool {
+    attachments.into_iter().any(|attachment| attachment.is_loop.is_some())
 }

@@ -9,6 +9,7 @@ pub use super::audience::{Audience, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
 use super::quote::QuotePolicy;
+use crate::model::media::attachment::has_loop;
 use crate::model::media::attachment::{self, Attachment};
 use crate::model::media::files::{MediaFiles, MediaId};
 use crate::model::remote::Federated;
@@ -245,6 +246,7 @@ impl PostExtension {
         let has_exclusions = self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some());
         let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
         let versions = [
+            has_loop(self.attachments.iter().flatten()).then_some(limits::VERSION_17),
             self.app.is_some().then_some(limits::VERSION_16),
             self.federated.as_deref().map(Federated::since),
             has_exclusions.then_some(limits::VERSION_10),
@@ -485,6 +487,9 @@ impl Change {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if has_loop(self.attachments.iter().flatten()) {
+            return limits::VERSION_17;
+        }
         if self.is_large() {
             return limits::VERSION_16;
         }

@@ -46,7 +46,7 @@ pub(super) fn is_rejected(site: &Site, domain: &str) -> bool {
 }
 
 /// Whether the rules allow a file at this URL.
-pub(super) fn is_allowed(site: &Site, url: &Url) -> bool {
+pub(crate) fn is_allowed(site: &Site, url: &Url) -> bool {
     site.check(url).is_ok() && !is_rejected(site, authority(url))
 }
 

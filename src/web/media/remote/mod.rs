@@ -20,6 +20,7 @@ use url::Url;
 
 use self::cache::{Cache, CachedFile, NewFile};
 use self::download::Downloads;
+pub(crate) use self::download::is_allowed;
 use crate::entities::attachment::{ORIGINAL, PREVIEW};
 use crate::error::{ApiError, ApiResult};
 use crate::federation::site::{Site, unavailable, unless_permanent};
