@@ -16,7 +16,7 @@ import { listen, showKeys } from "./keys.js";
 import { federates } from "./lib/federation.js";
 import { isOwnOrigin } from "./lib/gateways.js";
 import { rich, t } from "./lib/i18n.js";
-import { onDemand } from "./lib/on-demand.js";
+import { loadModule, onDemand } from "./lib/on-demand.js";
 import { keepPostsCurrent } from "./lib/refresh.js";
 import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
@@ -352,6 +352,12 @@ function useLive(account) {
   }, [account?.id]);
 }
 
+/** @type {(account?: { id: string } | null) => void} Renews a push subscription that the browser has replaced or lost. */
+function repairPush(account) {
+  if (!account || window.Notification?.permission !== "granted") return;
+  loadModule(() => import("./lib/push.js")).then(({ current }) => current(account.id)).catch(() => {});
+}
+
 function toTitle(event) {
   event?.preventDefault();
   document.querySelector("main h1")?.focus();
@@ -370,6 +376,7 @@ function App() {
   useLive(account);
   useEffect(() => loadReading(account), [account?.id]);
   useEffect(() => (account ? watchConversations() : undefined), [account?.id]);
+  useEffect(() => repairPush(account), [account?.id]);
   useEffect(askToSwitch, [account?.id]);
   useEffect(goOnLeaving, [account?.id]);
   const [title, body] = open(here, account, mayRead, isKnown);

@@ -81,6 +81,20 @@ addEventListener("push", (event) => {
   event.waitUntil(registration.showNotification(title, { body, icon, data: path, tag: String(id) }));
 });
 
+/** Gives the site the browser's new subscription, with the same choices. If this fails, the next start of the page does it. */
+async function renewPush({ oldSubscription, newSubscription }) {
+  const path = "/api/v1/push/subscription";
+  const response = await fetch(path);
+  if (!response.ok) return;
+  const { alerts, policy, server_key: key } = await response.json();
+  const options = oldSubscription?.options ?? { userVisibleOnly: true, applicationServerKey: key.replaceAll("=", "") };
+  const renewed = newSubscription ?? (await registration.pushManager.subscribe(options));
+  const body = JSON.stringify({ subscription: { ...renewed.toJSON(), standard: true }, data: { alerts, policy } });
+  await fetch(path, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+}
+
+addEventListener("pushsubscriptionchange", (event) => event.waitUntil(renewPush(event)));
+
 async function openPlace(path) {
   const open = (await clients.matchAll({ type: "window" })).at(0);
   await (open ? (await open.focus()).navigate(path) : clients.openWindow(path));

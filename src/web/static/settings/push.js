@@ -1,13 +1,13 @@
-// The Push notifications section of Settings. The subscription belongs to this browser's session, and ends with it.
+// The Push notifications section of Settings.
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
-import { get, post, put, remove } from "../api.js";
 import { t } from "../lib/i18n.js";
+import { choose, current, subscribe, unsubscribe } from "../lib/push.js";
+import { me } from "../me.js";
 import { isStaff } from "../site/site.js";
 
-/** @typedef {{ endpoint: string, alerts: Record<string, boolean>, policy: string }} Subscription */
+/** @typedef {import("../lib/push.js").Subscription} Subscription */
 
-const PATH = "/api/v1/push/subscription";
 const ALERTS = {
   mention: t("Mentions and messages"),
   follow: t("New followers"),
@@ -23,34 +23,12 @@ const ALERTS = {
 const STAFF_ALERTS = { "admin.report": t("New reports"), "admin.sign_up": t("New sign-ups") };
 const POLICIES = { all: t("Everyone"), followed: t("People you follow"), follower: t("Your followers") };
 
-const pushManager = async () => (await navigator.serviceWorker.ready).pushManager;
-
-/** @returns {Promise<Subscription | null>} The subscription, if both the server and the browser have it. */
-async function current() {
-  const local = await (await pushManager()).getSubscription();
-  const stored = local && (await get(PATH, {}).catch(() => null));
-  return stored && stored.endpoint === local.endpoint ? stored : null;
-}
-
-/** @returns {Promise<null>} */
-async function unsubscribe() {
-  await remove(PATH, {}, undefined, undefined);
-  await (await (await pushManager()).getSubscription())?.unsubscribe();
-  return null;
-}
-
 /** @returns {Promise<Subscription>} */
-async function subscribe() {
+async function turnOn() {
   // First, because Safari asks only in direct response to a tap.
   if ((await Notification.requestPermission()) !== "granted") throw new Error(t("Allow notifications for this site in your browser's settings."));
-  const key = (await get("/api/v2/instance", {})).configuration.vapid.public_key;
-  if (!key) throw new Error(t("This server cannot send push notifications right now. Try again later."));
-  const manager = await pushManager();
-  // An earlier one may belong to another account, or to another key.
-  await (await manager.getSubscription())?.unsubscribe();
-  const local = await manager.subscribe({ userVisibleOnly: true, applicationServerKey: key.replaceAll("=", "") });
   const alerts = Object.fromEntries(Object.keys({ ...ALERTS, ...STAFF_ALERTS }).map((name) => [name, true]));
-  return post(PATH, { subscription: { ...local.toJSON(), standard: true }, data: { alerts } }, {}, undefined);
+  return subscribe(me.value.id, { alerts });
 }
 
 function Controls() {
@@ -64,12 +42,12 @@ function Controls() {
     await action().then(setSubscription, (failure) => setError(failure.message));
     setBusy(false);
   };
-  useEffect(() => void run(current), []);
+  useEffect(() => void run(() => current(me.value.id).catch(() => null)), []);
   /** @param {Partial<Subscription>} changes */
   const change = (changes) => {
     const changed = /** @type {Subscription} */ ({ ...subscription, ...changes });
     setSubscription(changed);
-    put(PATH, { data: { alerts: changed.alerts, policy: changed.policy } }, undefined).catch((failure) => setError(failure.message));
+    choose(me.value.id, changed).catch((failure) => setError(failure.message));
   };
   /** @param {[string, string]} entry */
   const alert = ([name, label]) => {
@@ -79,7 +57,7 @@ function Controls() {
   };
   /** @param {{ target: HTMLSelectElement }} event */
   const onPolicy = ({ target }) => change({ policy: target.value });
-  const onSwitch = () => run(subscription ? unsubscribe : subscribe);
+  const onSwitch = () => run(subscription ? unsubscribe : turnOn);
   return html`<div class="form">
     <label class="check">
       <input type="checkbox" role="switch" name="push" checked=${Boolean(subscription)} disabled=${isBusy} onChange=${onSwitch} />
