@@ -80,9 +80,9 @@ function beginWith(purpose, text, warning = "", visibility = "", media = undefin
 }
 
 /** What a dialog shows to write a post in, as a reply if there is a question. */
-const editorFor = (question, purpose, onDone = closeDialog, quoted = undefined) =>
+const editorFor = (question, purpose, onDone = closeDialog, quoted = undefined, quotePolicy = undefined) =>
   html`${(question || quoted) && html`<${Quoted} id=${question || quoted} />`}
-    <${Compose} reply=${question} quote=${quoted} purpose=${purpose} isFocused onDone=${onDone} />`;
+    <${Compose} reply=${question} quote=${quoted} quotePolicy=${quotePolicy} purpose=${purpose} isFocused onDone=${onDone} />`;
 
 /** Opens a dialog to write a post in. `text` is what it begins with if nothing was begun. */
 export function write(text = "") {
@@ -139,7 +139,7 @@ export function writeAgain(loading) {
       dropRefused(item);
       closeDialog();
     };
-    return editorFor(question, changeOf(item), onDone, item.quote);
+    return editorFor(question, changeOf(item), onDone, item.quote, item.quotePolicy);
   });
 }
 
@@ -212,6 +212,7 @@ export function Compose({
   edit: changed,
   posted = "",
   quote: quoted,
+  quotePolicy,
   purpose = purposeOf(changed, parent),
   to,
   only = changed?.visibility,
@@ -346,7 +347,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, local_only: localOnly, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -354,7 +355,7 @@ export function Compose({
       }
       timeDraft.set("");
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, language, localOnly });
+      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, quotePolicy, language, localOnly });
     }
     mediaDraft.set("");
     pollDraft.set("");

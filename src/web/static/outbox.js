@@ -68,12 +68,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media, poll, quote, language, localOnly }) {
+export function send({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
     item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility && item.localOnly === localOnly;
   const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
-  add({ text, warning, reply, visibility, media, poll, quote, language, localOnly, ...(refused && { key: refused.key }) });
+  add({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -123,10 +123,10 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, language, localOnly }, until) {
+async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly }, until) {
   const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
-  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, local_only: localOnly, ...(await mediaParams(media)) };
+  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   const id = keepPost(status);
   recount(reply);

@@ -7,7 +7,22 @@ import { pollText } from "../polls/poll.js";
 import { notice } from "../posts.js";
 import { mediaOfStatus } from "./attach.js";
 
-const POLL_SECONDS = 86_400;
+/** The shortest and the longest duration of a new poll, in minutes. */
+const [POLL_MINUTES_MIN, POLL_MINUTES_MAX] = [5, 30 * 24 * 60];
+
+/** @type {(status: any) => import("../polls/poll.js").PollDraft} The poll of a status, which runs as long again. */
+function pollOf(status) {
+  const { expires_at: end, options } = status.poll;
+  const minutes = Math.round((Date.parse(end) - Date.parse(status.created_at)) / 60_000);
+  const seconds = 60 * Math.min(POLL_MINUTES_MAX, Math.max(POLL_MINUTES_MIN, minutes));
+  return { ...JSON.parse(pollText(status)), expires_in: seconds, hide_totals: options[0].votes_count === null };
+}
+
+/** @type {(status: any) => string | undefined} Who may quote a status. One that is not public has no such setting. */
+function quotePolicyOf({ visibility, quote_approval: { automatic } }) {
+  if (visibility === "private" || visibility === "direct") return undefined;
+  return ["public", "followers"].find((policy) => automatic.includes(policy)) ?? "nobody";
+}
 
 /**
  * Saves a post's content, and then deletes the post.
@@ -24,8 +39,9 @@ export async function deleteForRedraft(id) {
     reply: status.in_reply_to_id ?? undefined,
     visibility: status.visibility,
     media: mediaOf(status),
-    poll: status.poll ? { ...JSON.parse(pollText(status)), expires_in: POLL_SECONDS } : undefined,
+    poll: status.poll ? pollOf(status) : undefined,
     quote: status.quote?.quoted_status?.id,
+    quotePolicy: quotePolicyOf(status),
     language: status.language,
     localOnly: isLocalOnly(status) || undefined,
   });
