@@ -1,6 +1,6 @@
 // A post on the screen, and all that can be done with it.
 
-import { html, useMemo, useState } from "./vendor/preact-htm.js";
+import { html, useMemo } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
@@ -14,6 +14,7 @@ import { icon } from "./icons.js";
 import { federates, isLocalOnly, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
+import { useOpened } from "./lib/opened.js";
 import { expandsWarnings } from "./lib/reading.js";
 import { Login } from "./login.js";
 import { me } from "./me.js";
@@ -190,10 +191,10 @@ const isLong = ({ content: text }) =>
 export function Text({ status, id, mayFold = false }) {
   const filters = mayFold ? filtersOf(status).map((filter) => filter.title) : [];
   const warning = filters.length > 0 ? t("Filtered: {names}", { names: filters.join(", ") }) : status.spoiler_text;
-  const [chosen, setOpen] = useState(null);
+  const [chosen, setOpen] = useOpened("warning", status.id);
   const startsOpen = Boolean(useSignal(expandsWarnings)) && filters.length === 0;
   const isOpen = chosen ?? startsOpen;
-  const [isWhole, setWhole] = useState(false);
+  const [isWhole, setWhole] = useOpened("text", status.id);
   const isFolded = mayFold && !isWhole && isLong(status);
   const unfold = () => setWhole(true);
   const showAll = ({ target }) => {
@@ -203,7 +204,6 @@ export function Text({ status, id, mayFold = false }) {
   // A folded link would have the focus unseen.
   const text = html`<div
       class="text ${isFolded ? "folded" : ""}"
-      id=${warning ? undefined : id}
       dir="auto"
       lang=${status.language ?? undefined}
       onfocusin=${isFolded ? unfold : undefined}
@@ -215,9 +215,9 @@ export function Text({ status, id, mayFold = false }) {
     ${status.poll && (status.id ? html`<${Poll} status=${status} />` : html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`)}
     ${status.quote && html`<${Quote} quote=${status.quote} />`}
     ${status.card && !status.quote && !status.poll && status.media_attachments.length === 0 && html`<${Card} card=${status.card} />`}`;
-  if (!warning) return text;
-  return html`<div>
-    <p class="warning" id=${id} dir="auto">
+  if (!warning) return html`<div id=${id}>${text}</div>`;
+  return html`<div id=${id}>
+    <p class="warning" dir="auto">
       <span>${withEmoji(warning, status.emojis)}</span>
       <button class="quiet-button" data-action="unfold" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
         ${isOpen ? t("Show less") : t("Show more")}
@@ -230,7 +230,7 @@ export function Text({ status, id, mayFold = false }) {
 
 /** Opens the thread, unless the click was meant for something in the post or for marking text. */
 const openThread = (status) => (event) => {
-  if (event.target.closest("a, button, video, audio, [role=menu], .poll label") || getSelection().toString()) return;
+  if (event.target.closest("a, button, video, audio, details, [role=menu], .poll label") || getSelection().toString()) return;
   if (event.ctrlKey || event.metaKey) window.open(addressOf(status), "_blank", "noopener");
   else go(chatOf(status) ?? addressOf(status));
 };

@@ -26,11 +26,15 @@ const LEFT = "left";
 /** Where one was in each place of the history. It outlives a reload: phones reload what was not seen for a while. */
 const left = new Map(JSON.parse(sessionStorage.getItem(LEFT)));
 
+const postsWith = (id) => [...document.querySelectorAll(`main [data-post="${id}"]`)];
+
 /** How far the open place is scrolled, which post has the focus, and which one is the first on the screen. */
 function whereabouts() {
   const first = [...document.querySelectorAll("main [data-post]")].find((post) => post.getBoundingClientRect().bottom > 0);
+  // A pinned post is on a profile twice.
+  const nth = postsWith(first?.dataset.post).indexOf(first);
   const post = document.activeElement?.closest("[data-post]")?.dataset.post;
-  return { top: scrollY, post, first: first?.dataset.post, firstTop: first?.getBoundingClientRect().top };
+  return { top: scrollY, post, first: first?.dataset.post, nth, firstTop: first?.getBoundingClientRect().top };
 }
 
 function remember() {
@@ -86,21 +90,30 @@ export const isReturn = () => left.has(place.value.key);
 /** So many posts are read again to find one. */
 const SEARCHED_MAX = 200;
 
-/** Goes to where one was before a reload, as soon as that is there, unless one does something meanwhile. Returns what ends it. */
-function comeBack({ top, first, firstTop }) {
+/**
+ * Keeps the post that was first on the screen where it was, whatever loads around it, until one does something. After a reload it waits for
+ * that post. Returns what ends it.
+ */
+function comeBack({ top, first, nth = 0, firstTop }) {
+  let settled;
   const look = () => {
-    const found = document.querySelector(`main [data-post="${first}"]`);
+    const found = postsWith(first)[nth];
     const posts = [...document.querySelectorAll("main [role=feed] [data-post]")];
     const isBelow = !found && posts.length < SEARCHED_MAX && Number(posts.at(-1)?.dataset.post) > Number(first);
     const goal = found ? scrollY + found.getBoundingClientRect().top - firstTop : top;
     // A list reads on when its end is on the screen.
     scrollTo(0, isBelow ? document.body.scrollHeight : goal);
-    if (!isBelow && scrollY > goal - 1) stop();
+    settled = { top: scrollY, height: document.body.scrollHeight };
   };
+  // A scroll bar or a screen reader sends no other event.
+  const onScroll = () => document.body.scrollHeight === settled.height && Math.abs(scrollY - settled.top) > 1 && stop();
   const observer = new ResizeObserver(look);
-  const stop = () => observer.disconnect();
+  const listening = new AbortController();
+  const stop = () => (observer.disconnect(), listening.abort());
+  look();
   observer.observe(document.body);
-  for (const type of ["pointerdown", "wheel", "keydown"]) addEventListener(type, stop, { once: true, passive: true });
+  addEventListener("scroll", onScroll, { passive: true, signal: listening.signal });
+  for (const type of ["pointerdown", "wheel", "keydown"]) addEventListener(type, stop, { passive: true, signal: listening.signal });
   return stop;
 }
 
@@ -118,7 +131,8 @@ export function useArrival(open) {
     const before = left.get(open.key) ?? { top: 0 };
     scrollTo(0, before.top);
     if (hasMoved) focusOn(before.post);
-    return scrollY < before.top ? comeBack(before) : undefined;
+    const isAnchored = before.top > 0 && postsWith(before.first).length > 0;
+    return isAnchored || scrollY < before.top ? comeBack(before) : undefined;
   }, [open.key, open.path]);
 }
 

@@ -4,6 +4,7 @@ import { html, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js
 import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
+import { useOpened } from "../lib/opened.js";
 import { expandsWarnings, mediaDisplay } from "../lib/reading.js";
 import { useSignal } from "../signal.js";
 
@@ -13,7 +14,7 @@ import { useSignal } from "../signal.js";
 const [RATIO_GRID, RATIO_MIN, RATIO_MAX] = [3 / 2, 4 / 5, 3];
 /** A remote post can have more pictures. The viewer shows them all. */
 const TILES_MAX = 4;
-const NOUNS = { image: t("Picture"), video: t("Video"), audio: t("Audio"), unknown: t("Attachment") };
+const NOUNS = { image: t("Picture"), video: t("Video"), gifv: "GIF", audio: t("Audio"), unknown: t("Attachment") };
 
 /** @type {(status: import("../lib/entities.js").Status) => string} What a summary says of a post that has no text. */
 export const attachmentSummary = ({ media_attachments: [first] }) => (first ? `[${NOUNS[first.type]}]` : "");
@@ -82,7 +83,19 @@ function Player({ attachment: { type, url, preview_url: preview, description, me
   if (type === "audio") return html`<audio src=${url} controls preload="none" aria-label=${label} title=${description}></audio>`;
   // Without a preview, the browser shows the first frame.
   const start = meta.small ? { poster: preview, preload: "none" } : { preload: "metadata" };
-  return html`<video class="tile" src=${url} controls playsinline aria-label=${label} title=${description} ...${start}></video>`;
+  const isLoop = type === "gifv";
+  return html`<video class="tile" src=${url} controls playsinline loop=${isLoop} muted=${isLoop} aria-label=${label} title=${description} ...${start}></video>`;
+}
+
+/** @param {{ attachment: Attachment }} props The alt text of a player, for readers who cannot hear or see it. */
+function PlayerText({ attachment: { id, description } }) {
+  const [isOpen, setOpen] = useOpened("alt", id);
+  /** @param {{ target: HTMLDetailsElement }} event */
+  const onToggle = ({ target }) => setOpen(target.open);
+  return html`<details class="alt" open=${Boolean(isOpen)} onToggle=${onToggle}>
+    <summary data-action="show-alt">ALT</summary>
+    <p dir="auto">${description}</p>
+  </details>`;
 }
 
 /**
@@ -118,7 +131,7 @@ function FileLink({ attachment: { url, description } }) {
  * @param {{ all: Attachment[], isSensitive: boolean }} props
  */
 function Grid({ all, isSensitive }) {
-  const [isRevealed, setRevealed] = useState(false);
+  const [isRevealed = false, setRevealed] = useOpened("cover", all[0]?.id);
   if (all.length === 0) return null;
   const shown = all.slice(0, TILES_MAX);
   const isHidden = isSensitive && !isRevealed;
@@ -140,7 +153,8 @@ function Grid({ all, isSensitive }) {
         <span>${isRevealed ? t("Hide") : mediaDisplay.value === "hide_all" ? t("Show media") : t("Sensitive content. Show")}</span>
       </button>`
     }
-  </div>`;
+  </div>
+  ${!isHidden && all[0].type !== "image" && all[0].description && html`<${PlayerText} attachment=${all[0]} />`}`;
 }
 
 /**

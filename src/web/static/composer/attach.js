@@ -36,7 +36,7 @@ export const mediaOfStatus = ({ media_attachments: all, sensitive, spoiler_text:
 const update = (draft, change) => draft.set(mediaText({ ...mediaOf(draft.value), ...change }));
 
 /** @type {(item: { type: string }) => boolean} */
-const isPlayable = ({ type }) => /^(video|audio)/.test(type);
+const isPlayable = ({ type }) => /^(video|gifv|audio)/.test(type);
 
 /**
  * Adds files to a draft, and starts to upload them.

@@ -34,7 +34,7 @@
 /**
  * @typedef {object} Attachment
  * @property {string} id
- * @property {"image" | "video" | "audio" | "unknown"} type
+ * @property {"image" | "video" | "gifv" | "audio" | "unknown"} type
  * @property {string | null} url Null while the file is being processed.
  * @property {string | null} preview_url
  * @property {string | null} description The alt text.

@@ -79,7 +79,9 @@ export function Poll({ status: { id, poll } }) {
   const choose = (index) => setChosen(!poll.multiple ? [index] : chosen.includes(index) ? chosen.filter((/** @type {number} */ one) => one !== index) : [...chosen, index]);
   const [isOpen, isHidden] = [!poll.expired && !poll.voted, poll.options[0].votes_count === null];
   const isVoting = isOpen && !isPeeking;
-  const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label=${t("Poll options")}>
+  // In the description of the post, a group's label stands for all its content.
+  const label = `${t("Poll options")}: ${poll.options.map(({ title }) => title).join(", ")}`;
+  const choices = html`<div role=${poll.multiple ? "group" : "radiogroup"} aria-label=${label}>
     ${poll.options.map(
       ({ title }, index) =>
         html`<label>
@@ -126,6 +128,8 @@ export function PollFields({ draft, poll, isEdit }) {
   /** @param {"multiple" | "hide_totals"} name @param {string} text */
   const flag = (name, text) =>
     html`<label><input type="checkbox" name=${name} checked=${Boolean(poll[name])} onChange=${() => set({ [name]: !poll[name] })} /> ${text}</label>`;
+  // A redraft keeps the duration that an app has chosen.
+  const durations = [...new Set([...DURATIONS, poll.expires_in ?? DAY])].sort((one, other) => one - other);
   const filled = poll.options.map((option) => option.trim()).filter(Boolean);
   return html`<div class="poll-fields" role="group" aria-label=${t("Poll")} onKeyDown=${(/** @type {KeyboardEvent} */ event) => event.target instanceof HTMLInputElement && keepOpen(event)}>
     ${poll.options.map(
@@ -144,7 +148,7 @@ export function PollFields({ draft, poll, isEdit }) {
       ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>${t("Add option")}</button>`}
       <select aria-label=${t("Poll duration")} value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
         ${!poll.expires_in && html`<option value="">${t("Keep the end")}</option>`}
-        ${DURATIONS.map((seconds) => html`<option value=${seconds}>${duration(seconds)}</option>`)}
+        ${durations.map((seconds) => html`<option value=${seconds}>${duration(seconds)}</option>`)}
       </select>
       ${flag("multiple", t("Multiple choice"))} ${!isEdit && flag("hide_totals", t("Hide results until the end"))}
     </p>
