@@ -40,6 +40,7 @@ mod polls;
 mod privacy;
 mod reach;
 mod readers;
+mod reading;
 mod retries;
 mod second_thoughts;
 mod silence;

@@ -11,14 +11,46 @@ use gaggle_testkit::processes::PATIENCE;
 
 /// Replaces the browser's push service, which is on the internet. Nothing is sent to the endpoint.
 const FAKE_PUSH_SERVICE: &str = "
-    let current = null;
-    PushManager.prototype.getSubscription = async () => current;
-    PushManager.prototype.subscribe = async () => {
+    PushManager.prototype.getSubscription = async () => {
+        const stored = JSON.parse(localStorage.getItem('subscription'));
+        return stored && {...stored, toJSON: () => stored, unsubscribe: async () => localStorage.removeItem('subscription')};
+    };
+    PushManager.prototype.subscribe = async function () {
         const pair = await crypto.subtle.generateKey({name: 'ECDH', namedCurve: 'P-256'}, true, ['deriveBits']);
         const p256dh = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.exportKey('raw', pair.publicKey))));
-        const [endpoint, keys] = [`https://localhost:${location.port}/push`, {p256dh, auth: btoa('sixteen bytes ok')}];
-        return current = {endpoint, toJSON: () => ({endpoint, keys}), unsubscribe: async () => current = null};
+        const endpoint = `https://localhost:${location.port}/push/${Math.random()}`;
+        localStorage.setItem('subscription', JSON.stringify({endpoint, keys: {p256dh, auth: btoa('sixteen bytes ok')}}));
+        return this.getSubscription();
     };";
+/// Reads the site's subscription into `stored`.
+const STORED: &str =
+    "(fetch('/api/v1/push/subscription').then((got) => got.json()).then((got) => window.stored = got), window.stored)";
+/// Replaces the browser's subscription.
+const RENEW: &str = "await (await navigator.serviceWorker.ready).pushManager.subscribe();";
+/// Runs the service worker's handler of a renewal in the page, because no command makes Chromium send that event.
+const SEND_CHANGE: &str = concat!(
+    "const handlers = {}, registration = await navigator.serviceWorker.ready;
+    const addEventListener = (type, handler) => handlers[type] = handler;",
+    include_str!("../../../src/web/static/service.js"),
+    "await new Promise((waitUntil) => handlers.pushsubscriptionchange({waitUntil}));"
+);
+
+/// The subscription is repaired with its choices, whether or not the site still has the old one.
+fn check_renewal(ann: &Page, gateway: &str) {
+    let delete = "await fetch('/api/v1/push/subscription', {method: 'DELETE'});";
+    let lose = "localStorage.removeItem('subscription');";
+    for (script, reloads) in
+        [([RENEW, ""], true), ([RENEW, delete], true), ([lose, delete], true), ([lose, SEND_CHANGE], false)]
+    {
+        ann.ask(&format!("window.stored = null; return (async () => {{ {} }})()", script.concat()));
+        if reloads {
+            ann.open(gateway);
+        }
+        let local = "JSON.parse(localStorage.getItem('subscription'))?.endpoint";
+        ann.wait_until(&format!("{STORED}?.endpoint && stored.endpoint === {local}"));
+        assert_eq!(ann.ask("return [stored.alerts.mention, stored.alerts.favourite]"), json!([true, false]));
+    }
+}
 
 fn check_scheduling(ann: &Page, gateway: &str) {
     ann.write(".compose-here textarea", "good morning");
@@ -46,13 +78,11 @@ fn check_push(ann: &Page, gateway: &str) {
     let devtools = |cmd: &str, params| ann.send("/goog/cdp/execute", &json!({"cmd": cmd, "params": params}));
     let origin = format!("http://{gateway}");
     devtools("Browser.grantPermissions", json!({"origin": origin, "permissions": ["notifications"]}));
+    devtools("Page.addScriptToEvaluateOnNewDocument", json!({"source": FAKE_PUSH_SERVICE}));
     ann.open(&format!("{gateway}/settings"));
-    ann.wait_for("[name=push]:enabled");
-    ann.ask(FAKE_PUSH_SERVICE);
-    ann.click("[name=push]");
+    ann.click("[name=push]:enabled");
     ann.click("[data-about=push] [name=favourite]");
-    let stored = "(fetch('/api/v1/push/subscription').then((got) => got.json()).then((got) => window.stored = got), window.stored)";
-    ann.wait_until(&format!("{stored}?.standard && stored.alerts.mention && !stored.alerts.favourite"));
+    ann.wait_until(&format!("{STORED}?.standard && stored.alerts.mention && !stored.alerts.favourite"));
 
     ann.check_accessibility("push");
 
@@ -67,8 +97,12 @@ fn check_push(ann: &Page, gateway: &str) {
         thread::sleep(Duration::from_secs(1));
     }
 
-    ann.click("[name=push]:enabled");
-    ann.wait_until(&format!("{stored}.error"));
+    check_renewal(ann, gateway);
+    ann.open(&format!("{gateway}/settings"));
+    ann.click("[name=push]:enabled:checked");
+    ann.wait_until(&format!("{STORED}?.error"));
+    ann.open(&format!("{gateway}/settings"));
+    ann.wait_for("[name=push]:enabled:not(:checked)");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,9 +7,11 @@ use tokio::task::block_in_place;
 
 use super::admin::{add_rule, admin};
 use super::{follow, handle, list, send, site, until, user};
+use gaggle_testkit::http::actions::each;
 use gaggle_testkit::http::uploads::{download, fetch, send_form, upload};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::processes::skip;
 use gaggle_testkit::samples::media as samples;
 
 /// Posts a file, and returns the post and the attachment as a remote follower gets it.
@@ -124,4 +126,30 @@ async fn the_files_of_removed_and_deleted_posts_leave_the_cache() {
     std::fs::write(entry.join("original.image.jpeg"), samples::photo()).unwrap();
     here.start().await;
     block_in_place(|| until(1, || entries(&cache).len()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs ffmpeg"]
+async fn only_a_short_video_without_sound_is_a_gifv_at_both_servers() {
+    let (here, there) = tokio::join!(site(""), site(""));
+    block_in_place(|| {
+        let folder = there.path("");
+        let files = [
+            (samples::video(&folder, "sound.mp4", "libx264"), "video"),
+            (samples::silent_video(&folder, 21), "video"),
+            (samples::silent_video(&folder, 20), "gifv"),
+        ];
+        let ann = user(&here, "ann");
+        let bob = user(&there, "bob");
+        follow(&ann, &handle(&bob));
+        for (file, kind) in &files {
+            let Some(file) = file else { return skip("it needs ffmpeg") };
+            assert_eq!(share(&bob, &ann, file).0["media_attachments"][0]["type"], *kind);
+        }
+
+        let kinds = || each(&ann.get("/api/v1/timelines/home"), "/media_attachments/0/type");
+        until(["gifv", "video", "video"], kinds);
+        let animation = &list(&ann, "timelines/home")[0]["media_attachments"][0];
+        assert_eq!([status(&animation["url"]), status(&animation["preview_url"])], [200; 2]);
+    });
 }

@@ -168,9 +168,14 @@ impl Peer {
 
     /// Rejects all deliveries with a status until `outage` returns. With 429, it asks for a pause of an hour.
     pub(super) fn refusing_during(&self, status: u16, outage: impl FnOnce()) {
-        self.state.lock().unwrap().refusal = StatusCode::from_u16(status).ok();
+        self.refuse(Some(status));
         outage();
-        self.state.lock().unwrap().refusal = None;
+        self.refuse(None);
+    }
+
+    /// From now on rejects all deliveries with a status, or none.
+    pub(crate) fn refuse(&self, status: Option<u16>) {
+        self.state.lock().unwrap().refusal = status.map(|status| StatusCode::from_u16(status).unwrap());
     }
 
     /// Serves a document at its id.

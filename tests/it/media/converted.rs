@@ -73,6 +73,12 @@ impl Uploader {
         }
     }
 
+    fn check_tagged_audio(&self) {
+        let Some(flac) = self.make("sine=d=1 tagged.flac") else { return };
+        let tag = [&b"ID3\x04\0\0\0\0\0\x20"[..], &[0; 32]].concat();
+        assert_eq!(upload(&self.app, &[tag, flac].concat())["type"], "audio");
+    }
+
     fn check_pictures(&self) {
         if let Some(file) = self.make("color=s=8160x6144 -frames:v 1 phone.jpg") {
             assert_eq!(upload(&self.bare, &file)["meta"]["original"]["size"], "1996x1502");
@@ -159,5 +165,6 @@ async fn usual_formats_are_converted_or_ask_for_ffmpeg() {
         uploader.check_pictures();
         uploader.check_videos();
         uploader.check_audio();
+        uploader.check_tagged_audio();
     });
 }

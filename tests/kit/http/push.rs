@@ -38,6 +38,7 @@ pub fn list(app: &App, path: &str) -> Vec<Value> {
 pub struct PushService {
     pub addr: SocketAddr,
     pub received: Arc<Mutex<Vec<(String, HeaderMap)>>>,
+    refusal: Arc<Mutex<Option<StatusCode>>>,
     _task: JoinSet<std::io::Result<()>>,
 }
 
@@ -47,7 +48,12 @@ impl PushService {
         let addr = listener.local_addr().unwrap();
         let received = Arc::new(Mutex::new(Vec::new()));
         let log = Arc::clone(&received);
+        let refusal = Arc::<Mutex<Option<StatusCode>>>::default();
+        let shared = Arc::clone(&refusal);
         let receive = move |uri: Uri, headers: HeaderMap, _: axum::body::Bytes| {
+            if let Some(status) = *shared.lock().unwrap() {
+                return std::future::ready((status, None, ()));
+            }
             let mut log = log.lock().unwrap();
             let is_first = log.iter().all(|(path, _): &(String, HeaderMap)| path != uri.path());
             log.push((uri.path().to_owned(), headers));
@@ -62,7 +68,12 @@ impl PushService {
         };
         let mut task = JoinSet::new();
         task.spawn(axum::serve(listener, axum::Router::new().fallback(receive)).into_future());
-        Self { addr, received, _task: task }
+        Self { addr, received, refusal, _task: task }
+    }
+
+    /// From now on rejects all messages with a status, or none. Rejected ones are not counted.
+    pub fn refuse(&self, status: Option<u16>) {
+        *self.refusal.lock().unwrap() = status.map(|status| StatusCode::from_u16(status).unwrap());
     }
 
     /// A header of the messages at a path, in order and with repeats.

@@ -32,6 +32,8 @@ pub fn serve(bucket: Arc<Mutex<Bucket>>) -> axum::Router {
 #[derive(Debug, Clone, Default)]
 pub struct Bucket {
     pub objects: BTreeMap<String, Bytes>,
+    /// The code with which every request is denied.
+    pub refusal: Option<&'static str>,
     /// The parts of unfinished uploads, by key and number.
     parts: BTreeMap<String, BTreeMap<u32, Bytes>>,
     uploads: usize,
@@ -43,7 +45,7 @@ impl Bucket {
         let Parts { method, uri, .. } = head;
         let key = decode(uri.path().trim_start_matches("/bucket/"));
         let meta = [("etag", "\"1\""), ("last-modified", "Thu, 01 Jan 2026 00:00:00 GMT")];
-        if let Err(code) = verify(head, &body, "right", Timestamp::now()) {
+        if let Err(code) = self.refusal.map_or_else(|| verify(head, &body, "right", Timestamp::now()), Err) {
             return (StatusCode::FORBIDDEN, format!("<Error><Code>{code}</Code></Error>")).into_response();
         }
         self.uploads += usize::from(method == Method::PUT);

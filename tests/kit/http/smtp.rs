@@ -10,18 +10,24 @@ use super::posts::eventually;
 /// The recipient and the text of each message.
 type Messages = Mutex<Vec<(String, String)>>;
 
-/// The server. It ends with the process.
+/// A command and its negative response, and whether that was sent.
+type Refusal = Mutex<(Option<[&'static str; 2]>, bool)>;
+
+/// The server. It takes any login, and ends with the process.
 pub struct Mailbox {
     port: u16,
     messages: Arc<Messages>,
+    refusal: Arc<Refusal>,
 }
 
 impl Mailbox {
     pub fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let messages = Arc::<Messages>::default();
-        let mailbox = Self { port: listener.local_addr().unwrap().port(), messages: Arc::clone(&messages) };
-        let accept = move || listener.incoming().flatten().for_each(|stream| drop(serve(&stream, &messages)));
+        let mailbox =
+            Self { port: listener.local_addr().unwrap().port(), messages: Arc::default(), refusal: Arc::default() };
+        let messages = Arc::clone(&mailbox.messages);
+        let refusal = Arc::clone(&mailbox.refusal);
+        let accept = move || listener.incoming().flatten().for_each(|stream| drop(serve(&stream, &messages, &refusal)));
         thread::Builder::new().spawn(accept).unwrap();
         mailbox
     }
@@ -40,19 +46,42 @@ impl Mailbox {
         })
     }
 
+    /// From now on answers a command with a negative response, or none.
+    pub fn refuse(&self, refusal: Option<[&'static str; 2]>) {
+        *self.refusal.lock().unwrap() = (refusal, false);
+    }
+
+    /// Whether the present refusal was sent.
+    pub fn has_refused(&self) -> bool {
+        self.refusal.lock().unwrap().1
+    }
+
     /// The recipients of the messages that were not taken.
     pub fn unread(&self) -> Vec<String> {
         self.messages.lock().unwrap().iter().map(|(to, _)| to.clone()).collect()
     }
 }
 
-fn serve(mut stream: &TcpStream, messages: &Messages) -> io::Result<()> {
+fn serve(mut stream: &TcpStream, messages: &Messages, refusal: &Refusal) -> io::Result<()> {
     let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
     let mut to = None;
     stream.write_all(b"220 localhost\r\n")?;
     while let Some(line) = lines.next() {
-        match line.split(' ').next().unwrap_or_default() {
-            "EHLO" | "MAIL" => to = None,
+        let command = line.split(' ').next().unwrap_or_default();
+        if let (Some([refused, response]), was_sent) = &mut *refusal.lock().unwrap()
+            && *refused == command
+        {
+            *was_sent = true;
+            write!(stream, "{response}\r\n")?;
+            continue;
+        }
+        match command {
+            "EHLO" => stream.write_all(b"250-localhost\r\n250-AUTH PLAIN\r\n")?,
+            "AUTH" => {
+                stream.write_all(b"235 2.7.0 welcome\r\n")?;
+                continue;
+            }
+            "MAIL" => to = None,
             "RCPT" => to = line.split(['<', '>']).nth(1).map(str::to_owned),
             "DATA" => {
                 stream.write_all(b"354 go on\r\n")?;

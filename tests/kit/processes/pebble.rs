@@ -59,6 +59,11 @@ impl Pebble {
         Some(Self { _programs: [dns, server], folder, ports, root })
     }
 
+    /// The port of its directory.
+    pub fn port(&self) -> u16 {
+        self.ports.get(1)
+    }
+
     /// The port to which it sends challenges.
     pub fn http_port(&self) -> u16 {
         self.ports.get(5)
@@ -66,7 +71,7 @@ impl Pebble {
 
     /// The `[acme]` table of a topology that uses this server.
     pub fn table(&self) -> String {
-        let port = self.ports.get(1);
+        let port = self.port();
         let ca = self.path("c.pem");
         let http = self.http_port();
         format!(

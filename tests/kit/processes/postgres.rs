@@ -1,7 +1,7 @@
 //! A private database for one test: Debian's PostgreSQL in a temporary folder, reached through a Unix socket.
 
 use std::os::unix::fs::{PermissionsExt, chown};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use rustix::process::{Signal, getuid};
@@ -97,6 +97,30 @@ impl Postgres {
         self.client().await;
     }
 
+    /// Starts PgBouncer in transaction mode, which takes two connections in turns. Returns it with its connection string,
+    /// or `None` if it is not installed.
+    pub async fn pool(&self) -> Option<(Child, String)> {
+        let program = Some("/usr/sbin/pgbouncer").filter(|program| Path::new(program).exists())?;
+        let folder = self.folder.path().display();
+        let settings = format!(
+            "[databases]\npostgres = {}\n[pgbouncer]\nunix_socket_dir = {folder}\nlisten_port = 6432\nauth_type = any\n\
+             pool_mode = transaction\nserver_round_robin = 1\n",
+            self.address()
+        );
+        std::fs::write(self.folder.path().join("pool.ini"), settings).unwrap();
+        let pool = self.command(program).arg("pool.ini").stderr(Stdio::null()).spawn().unwrap();
+
+        // Two open transactions make it connect twice.
+        let address = format!("{} port=6432", self.address());
+        let clients = [connect(&address).await, connect(&address).await];
+        for statement in ["BEGIN", "COMMIT"] {
+            for client in &clients {
+                client.batch_execute(statement).await.unwrap();
+            }
+        }
+        Some((pool, address))
+    }
+
     /// Stops the server abruptly, so that uncommitted transactions are lost.
     pub async fn crash(&mut self) {
         let mut server = self.server.take().unwrap();
@@ -105,18 +129,22 @@ impl Postgres {
     }
 
     /// Connects, retrying until the server is ready.
-    #[expect(clippy::disallowed_methods, reason = "the connection ends with its client")]
     pub async fn client(&self) -> Client {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            match tokio_postgres::connect(&self.address(), NoTls).await {
-                Ok((client, connection)) => {
-                    tokio::spawn(connection);
-                    return client;
-                }
-                Err(error) => assert!(Instant::now() < deadline, "no database: {error:?}"),
+        connect(&self.address()).await
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the connection ends with its client")]
+async fn connect(address: &str) -> Client {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        match tokio_postgres::connect(address, NoTls).await {
+            Ok((client, connection)) => {
+                tokio::spawn(connection);
+                return client;
             }
-            sleep(LOOK).await;
+            Err(error) => assert!(Instant::now() < deadline, "no database: {error:?}"),
         }
+        sleep(LOOK).await;
     }
 }

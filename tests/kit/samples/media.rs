@@ -77,6 +77,14 @@ pub fn video(folder: &Path, name: &str, codec: &str) -> Option<Vec<u8>> {
     made.status.success().then(|| std::fs::read(folder.join(name)).unwrap())
 }
 
+/// An MP4 video without an audio track, as Mastodon makes of a GIF. `None` without `ffmpeg` or its encoder.
+pub fn silent_video(folder: &Path, seconds: u32) -> Option<Vec<u8>> {
+    let arguments =
+        format!("-nostdin -y -f lavfi -i testsrc=d={seconds}:s=64x48:r=2 -pix_fmt yuv420p -movflags +faststart");
+    let made = Command::new("ffmpeg").args(arguments.split(' ')).arg("silent.mp4").current_dir(folder).output().ok()?;
+    made.status.success().then(|| std::fs::read(folder.join("silent.mp4")).unwrap())
+}
+
 pub fn has_secret(bytes: &[u8]) -> bool {
     bytes.windows(SECRET.len()).any(|part| part == SECRET.as_bytes())
 }
