@@ -393,7 +393,7 @@ impl FederatedView {
     /// When another server says that it was last edited. Some servers state the date of publication for an unedited post,
     /// and this site adds microseconds to order edits without a date.
     pub(crate) fn stated_edit(&self) -> Option<Wall> {
-        let published = self.remote.as_ref()?.published?;
+        let published = self.remote.as_ref()?.published.unwrap_or_default();
         self.updated.filter(|updated| updated.0.saturating_sub(published.0) >= 1_000_000)
     }
 

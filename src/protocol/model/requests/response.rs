@@ -212,8 +212,9 @@ impl PostView {
         let stated = self.details.federated.as_ref().and_then(|federated| federated.stated_edit());
         let corrected = self.details.dates.as_ref().and_then(|dates| dates.edited);
         let stored = corrected.or(self.details.edited.map(Hlc::wall));
-        // Another server's clock may be ahead.
-        stated.map(|stated| stated.min(stored.unwrap_or(self.created_at()))).or(stored)
+        // Another server's clock may be a little ahead, but it may also state any date.
+        let arrived = stored.unwrap_or(self.created_at());
+        stated.map(|stated| if stated.0.saturating_sub(arrived.0) > 60_000_000 { arrived } else { stated }).or(stored)
     }
 
     /// When it entered the timeline: the date of the post, or of its boost or bookmark.
