@@ -71,20 +71,23 @@ impl Client {
         }
     }
 
-    /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
+    /// Cancels one of the caller's scheduled posts. The post that replaces it may have the same attachments, which then stay.
     #[doc(hidden)]
-    pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
-        let mut unused = post.media.clone();
-        if !unused.is_empty() {
-            // The post that replaces it may have the same attachments.
+    pub async fn cancel_scheduled(&self, key: UserId, mut post: ScheduledPost) -> Result<(), ClientError> {
+        if !post.media.is_empty() {
             let all = self.own_records(Collection::ScheduledPost).await?.into_iter();
             let others = all.filter(|(other, ..)| *other != RecordKey::Id(key));
             for other in others.filter_map(|(.., value)| value.get::<ScheduledPost>()) {
-                unused.retain(|id| !other.media.contains(id));
+                post.media.retain(|id| !other.media.contains(id));
             }
         }
+        self.remove_scheduled(key, &post).await
+    }
 
-        let media = unused.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
+    /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
+    #[doc(hidden)]
+    pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
+        let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
         self.write_all(
             media.chain([Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::Off)]).collect(),
         )

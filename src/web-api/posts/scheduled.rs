@@ -154,6 +154,6 @@ async fn update(User(caller): User, Path(id): Path<String>, Params(params): Para
 
 async fn destroy(User(caller): User, Path(id): Path<String>) -> ApiResult {
     let stored = find(&caller, &id).await?;
-    caller.client.remove_scheduled(stored.key, &stored.value).await?;
+    caller.client.cancel_scheduled(stored.key, stored.value).await?;
     Ok(empty_object())
 }
