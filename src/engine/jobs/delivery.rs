@@ -401,6 +401,11 @@ impl Deliveries {
         }
     }
 
+    /// Whether a server has ever taken an activity.
+    pub fn has_reached(&self, id: ServerId) -> bool {
+        self.servers.get(&id).is_some_and(|server| server.status.last_success.is_some())
+    }
+
     fn write_by(&mut self, key: UserId, at: Wall) {
         if let Some(item) = self.items.get_mut(&key).filter(|item| item.write_at.is_none_or(|planned| at < planned)) {
             if let Some(planned) = item.write_at.replace(at) {

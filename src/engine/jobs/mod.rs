@@ -26,7 +26,7 @@ pub use delivery::{Attempt, Deliveries, Progress};
 pub use gaggle_protocol::model::cluster::alert::{ActiveAlarm, Channel, Incident, StaffTopic, Stage};
 pub use gaggle_protocol::model::job::{Job, PushKey, PushPolicy, PushSubscription, ScheduledPost, Task};
 pub use incidents::{IncidentTracker, NOTICE_EVENTS_MAX, Observation};
-pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail};
+pub use scheduler::{Batch, RUN_MAX, Reach, Scheduler, begin, fail, tried_for};
 pub use services::{ServiceFailure, ServiceWatch};
 pub use turns::{Backoff, Turns};
 pub use waves::WaveDetector;

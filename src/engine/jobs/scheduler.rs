@@ -231,6 +231,11 @@ pub fn fail(now: Wall, begun: &Job) -> Job {
     Job { due, ..begun.clone() }
 }
 
+/// The least time between the first attempt of a job and the one that has begun.
+pub fn tried_for(begun: &Job) -> Duration {
+    Duration::from_secs((0..begun.attempts.saturating_sub(1)).map(|failures| BACKOFF.pause(failures)).sum())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

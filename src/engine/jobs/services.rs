@@ -5,6 +5,9 @@
 //! - the service has refused three attempts, as after a changed password, or has not worked for a grace period, and
 //! - the failures that may be due to their recipients have hit three who had no trouble before.
 //!
+//! Gateways take turns at the attempts of a message, so none sees them all. A failure may therefore say for how long its
+//! message has been tried, which then counts instead.
+//!
 //! A new post goes to many servers at once, and those that are down answer last. So such a failure does not count if
 //! the service has worked just before.
 
@@ -16,6 +19,8 @@ use gaggle_base::time::{Wall, micros};
 
 /// The refusals, and the recipients, that show a fault of the site.
 const EVIDENCE: usize = 3;
+/// A message has had that many attempts after this time.
+const THIRD_ATTEMPT: Duration = Duration::from_secs(30);
 /// The recipients whose trouble is remembered.
 const TROUBLED_MAX: usize = 100_000;
 
@@ -28,6 +33,8 @@ pub struct ServiceFailure {
     pub is_refusal: bool,
     /// Set if the recipient may be the cause.
     pub recipient: Option<UserId>,
+    /// For how long any gateway has tried this message, if several do.
+    pub tried_for: Option<Duration>,
 }
 
 /// The failures since the last success.
@@ -74,7 +81,7 @@ impl ServiceWatch {
 
     /// Notes a failure. `grace` is as for [`Self::fault`].
     pub fn on_failure(&mut self, now: Wall, failure: ServiceFailure, grace: Duration) {
-        let ServiceFailure { answer, is_refusal, recipient } = failure;
+        let ServiceFailure { answer, is_refusal, recipient, tried_for } = failure;
         if let Some(recipient) = recipient {
             if self.is_own_trouble(now, recipient, grace) {
                 return self.on_earlier_trouble(recipient);
@@ -92,6 +99,12 @@ impl ServiceWatch {
         });
         streak.last = now;
         streak.refusals += usize::from(is_refusal);
+        if let Some(tried_for) = tried_for {
+            streak.began = Wall(now.0.saturating_sub(micros(tried_for)));
+            if is_refusal && tried_for >= THIRD_ATTEMPT {
+                streak.refusals = streak.refusals.max(EVIDENCE);
+            }
+        }
         match (recipient, &mut streak.suspects) {
             (Some(recipient), Some(suspects)) if suspects.len() < EVIDENCE => _ = suspects.insert(recipient),
             (Some(_), _) => {}
@@ -138,7 +151,12 @@ mod tests {
             if rest.starts_with('+') {
                 watch.on_success(now, recipient);
             } else {
-                let failure = ServiceFailure { answer: "no".into(), is_refusal: rest.starts_with('!'), recipient };
+                let failure = ServiceFailure {
+                    answer: "no".into(),
+                    is_refusal: rest.starts_with('!'),
+                    recipient,
+                    tried_for: None,
+                };
                 watch.on_failure(now, failure, GRACE);
             }
         }
@@ -164,5 +182,23 @@ mod tests {
         ] {
             assert_eq!(is_at_fault(attempts), expected, "{what}");
         }
+    }
+
+    #[test]
+    fn the_age_of_a_message_counts_whichever_gateway_has_tried_it() {
+        let is_at_fault = |attempts: &[(u64, bool, u64)]| {
+            let mut watch = ServiceWatch::default();
+            for &(second, is_refusal, age) in attempts {
+                let tried_for = Some(Duration::from_secs(age));
+                let failure = ServiceFailure { answer: "no".into(), is_refusal, recipient: None, tried_for };
+                watch.on_failure(Wall(second * 1_000_000), failure, GRACE);
+            }
+            watch.fault(GRACE).is_some()
+        };
+        assert!(!is_at_fault(&[(1_000, false, 0), (90_000, false, 0)]), "another gateway has sent the first one");
+        assert!(!is_at_fault(&[(1_000, true, 10)]));
+        assert!(is_at_fault(&[(1_000, true, 30)]));
+        assert!(!is_at_fault(&[(1_000, false, 599)]));
+        assert!(is_at_fault(&[(1_000, false, 600)]));
     }
 }

@@ -328,10 +328,17 @@ impl Sender {
     /// Reports the attempts that tell whether this site can deliver at all.
     fn report(&self, server: ServerId, attempt: &Attempt) {
         let service = Watched::new(&self.site.gateway, Service::Deliveries);
-        if let Attempt::Failed(answer, _) | Attempt::Rejected(answer) = attempt {
+        if let Attempt::Failed(answer, _) | Attempt::Rejected(answer) = attempt
+            && self.deliveries.has_reached(server)
+        {
             // Even a 401 often passes, once the server has fetched our key.
             let recipient = Some(server.key());
-            service.has_failed(ServiceFailure { answer: answer.clone(), is_refusal: false, recipient });
+            service.has_failed(ServiceFailure {
+                answer: answer.clone(),
+                is_refusal: false,
+                recipient,
+                tried_for: None,
+            });
         } else if *attempt == Attempt::Delivered {
             service.has_worked(server.key());
         }

@@ -27,10 +27,12 @@ use tokio::time::timeout;
 
 use crate::retry::Retry;
 use crate::server::state::Gateway;
+use crate::services::{Service, Watched};
 use crate::worker::{Step, Worker};
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
 use gaggle_client::{ClientError, ErrorCode};
+use gaggle_engine::jobs::ServiceFailure;
 use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Reach, Scheduler, Task, Turns, begin, fail};
 use push::Pusher;
 use slot::Slot;
@@ -122,6 +124,10 @@ impl Runner {
     /// The record that replaces `begun` after an attempt, unless that has succeeded.
     fn next_attempt(&self, begun: &Job, result: Result<(), Retry>) -> Option<Job> {
         let retry = result.err()?;
+        if let Some(failure) = retry.of_mail {
+            let tried_for = Some(gaggle_engine::jobs::tried_for(begun));
+            Watched::new(&self.gateway, Service::Mail).has_failed(ServiceFailure { tried_for, ..*failure });
+        }
         let failed = fail(self.gateway.client().cluster_time(), begun);
         Some(Job { due: failed.due.max(retry.not_before), ..failed })
     }

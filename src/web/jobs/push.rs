@@ -111,7 +111,8 @@ impl Pusher {
         let service = Watched::new(gateway, Service::Push);
         let fail = |answer: String, is_refusal| {
             let retry = Retry::of(&answer);
-            service.has_failed(ServiceFailure { answer, is_refusal, recipient: Some(push.owner) });
+            let tried_for = Some(Duration::from_micros(now.0.saturating_sub(push.at.wall().0)));
+            service.has_failed(ServiceFailure { answer, is_refusal, recipient: Some(push.owner), tried_for });
             retry
         };
         let response = match response {

@@ -46,7 +46,7 @@ impl Record {
     /// Records an event if a service has begun to fail, gives another answer, or works again.
     pub(crate) async fn set(&mut self, subject: &str, outcome: Result<(), &str>) {
         let problem = outcome.err().map(|answer| format!("{subject} fails: {answer}"));
-        if problem.as_deref() == self.failure(subject) {
+        if problem.as_deref().map(without_times) == self.failure(subject).map(without_times) {
             return;
         }
         let event = match problem {
@@ -66,4 +66,26 @@ impl Record {
 /// Whether an event says that its service fails.
 pub(crate) fn is_failure(event: &Recorded) -> bool {
     event.done == RAISED
+}
+
+/// The words of an answer without the long numbers. An error about an expired certificate has the current time.
+fn without_times(answer: &str) -> Vec<&str> {
+    let is_time = |word: &&str| word.bytes().filter(u8::is_ascii_digit).count() > 3;
+    let is_count = |pair: &[&str]| pair.get(1).is_some_and(|next| next.starts_with("seconds"));
+    let words = Vec::from_iter(answer.split_whitespace());
+    (0..words.len()).filter(|at| !is_time(&words[*at]) && !is_count(&words[*at..])).map(|at| words[at]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_that_differs_only_in_its_time_is_the_same() {
+        let expired = |now: u64| {
+            format!("verification time {now} (UNIX), not valid after 1700000000 ({} seconds ago)", now % 1_000)
+        };
+        assert_eq!(without_times(&expired(1_700_000_060)), without_times(&expired(1_700_000_120)));
+        assert_ne!(without_times("responded with 535 5.7.8"), without_times("responded with 454 4.7.0"));
+    }
 }

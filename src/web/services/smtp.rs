@@ -42,6 +42,8 @@ pub(crate) enum Outcome {
 enum Unsent {
     /// The recipient's address does not work, and never will.
     NoMailbox(String),
+    /// The recipient's address does not work at present, as if its domain is mistyped.
+    Deferred(String),
     /// A later attempt may succeed.
     Failed(ServiceFailure),
 }
@@ -49,12 +51,12 @@ enum Unsent {
 impl Unsent {
     /// The server is not there.
     fn outage(answer: impl ToString) -> Self {
-        Self::Failed(ServiceFailure { answer: answer.to_string(), is_refusal: false, recipient: None })
+        Self::Failed(ServiceFailure { answer: answer.to_string(), is_refusal: false, recipient: None, tried_for: None })
     }
 
     /// The settings are wrong.
     fn refusal(answer: impl ToString) -> Self {
-        Self::Failed(ServiceFailure { answer: answer.to_string(), is_refusal: true, recipient: None })
+        Self::Failed(ServiceFailure { answer: answer.to_string(), is_refusal: true, recipient: None, tried_for: None })
     }
 
     /// A negative response. `recipient` is set if that is the response to the recipient's address.
@@ -72,12 +74,23 @@ impl Unsent {
         if recipient.is_some() && is_about_mailbox {
             return Self::NoMailbox(answer);
         }
-        Self::Failed(ServiceFailure { answer, is_refusal: status >= 500, recipient })
+        if recipient.is_some() && matches!(enhanced, Some("4.1.1" | "4.1.2" | "4.2.1" | "4.2.2")) {
+            return Self::Deferred(answer);
+        }
+        Self::Failed(ServiceFailure { answer, is_refusal: status >= 500, recipient, tried_for: None })
+    }
+
+    /// The same for the message itself, whose rejection may concern only its recipient.
+    fn of_message_to(mut self, recipient: UserId) -> Self {
+        if let Self::Failed(failure @ ServiceFailure { is_refusal: true, .. }) = &mut self {
+            failure.recipient = Some(recipient);
+        }
+        self
     }
 
     fn answer(self) -> String {
         match self {
-            Self::NoMailbox(answer) | Self::Failed(ServiceFailure { answer, .. }) => answer,
+            Self::NoMailbox(answer) | Self::Deferred(answer) | Self::Failed(ServiceFailure { answer, .. }) => answer,
         }
     }
 }
@@ -121,7 +134,7 @@ impl Sender<'_> {
         Box::pin(self.attempt(to, subject, body)).await.map_err(|unsent| Retry::of(unsent.answer()))
     }
 
-    /// Sends the message of a job, and reports the outcome to the gateway's watch.
+    /// Sends the message of a job, and reports a success to the gateway's watch. The job's runner reports a failure.
     pub(crate) async fn send(
         &self,
         gateway: &Gateway,
@@ -139,11 +152,8 @@ impl Sender<'_> {
                 tracing::warn!(answer, "the recipient of an e-mail is rejected");
                 Ok(Outcome::Rejected)
             }
-            Err(Unsent::Failed(failure)) => {
-                let retry = Retry::of(&failure.answer);
-                mail.has_failed(failure);
-                Err(retry)
-            }
+            Err(Unsent::Deferred(answer)) => Err(Retry::of(answer)),
+            Err(Unsent::Failed(failure)) => Err(Retry::of_mail(failure)),
         }
     }
 
@@ -166,7 +176,10 @@ impl Sender<'_> {
         step(STEP_MAX, None, connection.command(commands::Mail::new(Some(from), parameters))).await?;
         step(STEP_MAX, Some(key_of(to)), connection.command(commands::Rcpt::new(recipient, Vec::new()))).await?;
         step(STEP_MAX, None, connection.command(commands::Data)).await?;
-        step(MESSAGE_MAX, None, connection.message(&message)).await?;
+        // The server may dislike only this message, but that does not show that its address is wrong.
+        step(MESSAGE_MAX, None, connection.message(&message))
+            .await
+            .map_err(|unsent| unsent.of_message_to(key_of(to)))?;
 
         // The message is accepted, whatever happens now.
         let _ = step(Duration::from_secs(1), None, connection.quit()).await;
