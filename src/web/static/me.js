@@ -150,6 +150,7 @@ export async function logOut(id, next = "/") {
   hangUp();
   for (const key of Object.keys(localStorage)) if (key.startsWith(draftKey(id, ""))) localStorage.removeItem(key);
   localStorage.removeItem(KEPT);
+  localStorage.removeItem("push");
   // Nothing that was read stays in the window, also if somebody goes back to it.
   addEventListener("pageshow", () => location.reload());
   location.assign(next);

@@ -96,10 +96,12 @@ const SEARCHED_MAX = 200;
  */
 function comeBack({ top, first, nth = 0, firstTop }) {
   let settled;
+  let wasFound;
   const look = () => {
     const found = postsWith(first)[nth];
+    wasFound ||= found;
     const posts = [...document.querySelectorAll("main [role=feed] [data-post]")];
-    const isBelow = !found && posts.length < SEARCHED_MAX && Number(posts.at(-1)?.dataset.post) > Number(first);
+    const isBelow = !wasFound && posts.length < SEARCHED_MAX && Number(posts.at(-1)?.dataset.post) > Number(first);
     const goal = found ? scrollY + found.getBoundingClientRect().top - firstTop : top;
     // A list reads on when its end is on the screen.
     scrollTo(0, isBelow ? document.body.scrollHeight : goal);
