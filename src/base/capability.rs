@@ -116,3 +116,11 @@ pub const LONG_TEXTS: u16 = limits::VERSION_16;
 pub const LATE_ACTS: u16 = limits::VERSION_17;
 /// A short video without sound is marked as an animation.
 pub const LOOPS: u16 = limits::VERSION_17;
+/// A post may be written in Markdown.
+pub const MARKDOWN: u16 = limits::VERSION_17;
+/// Posts can be kept from visitors or for members, a boost can be for followers, and a login can be barred.
+pub const NARROW_AUDIENCES: u16 = limits::VERSION_17;
+/// The limits of names, profiles, attachments and edits are those of other servers.
+pub const WIDE_LIMITS: u16 = limits::VERSION_17;
+/// Handles may have another domain than the site.
+pub const HANDLE_DOMAIN: u16 = limits::VERSION_17;

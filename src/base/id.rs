@@ -1,7 +1,7 @@
 //! Identifiers: newtypes that offer only meaningful operations.
 //!
 //! Invariants: a `ProcessId` and a `HostId` are 1 to 16 characters of `[A-Za-z0-9_-]`; a `RequestId` is 1 to 64
-//! printable ASCII characters without spaces; a `UserName` is 1 to 32 characters of `[A-Za-z0-9_-]`. Decoding
+//! printable ASCII characters without spaces; a `UserName` is 1 to 64 characters of `[A-Za-z0-9_-]`. Decoding
 //! checks the same rules as parsing, so a peer cannot introduce a name that a user could not type.
 
 mod entry;

@@ -20,6 +20,7 @@ mod queues;
 mod reads;
 mod repair;
 mod versions;
+mod wide;
 
 use std::time::Duration;
 
@@ -38,6 +39,7 @@ pub use queues::*;
 pub use reads::*;
 pub use repair::*;
 pub use versions::*;
+pub use wide::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].
 pub const DAY: Duration = Duration::from_secs(24 * 3_600);
@@ -500,7 +502,7 @@ pub const REPORT_MEMORY: Duration = Duration::from_secs(5);
 /// A read transaction that lasts longer than this is logged, because it keeps freed pages from being used again.
 pub const READ_TRANSACTION_MAX: Duration = Duration::from_secs(1);
 
-const _: () = assert!(LARGE_BODY_BYTES_MAX + CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 256 < REQUEST_FRAME_BYTES_MAX);
+const _: () = assert!(WIDE_BODY_BYTES_MAX + CLUSTER_ORIGINS_MAX * ORIGIN_BYTES_MAX + 256 < REQUEST_FRAME_BYTES_MAX);
 const _: () = assert!(SNAPSHOT_BYTES_MAX + EDIT_HISTORY_BYTES_MAX + 2 * LARGE_ENTRY_BYTES_MAX < FRAME_BYTES_MAX);
 const _: () = assert!(BATCH_BYTES_MAX + LARGE_ENTRY_BYTES_MAX + 4_096 < FRAME_BYTES_MAX);
 const _: () = assert!(SNAPSHOT_BYTES_MAX + ENTRY_BYTES_MAX + 4_096 < FRAME_BYTES_MAX);

@@ -47,7 +47,7 @@ pub use file::{expand_paths, read_text};
 pub use media::MediaConfig;
 pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 #[doc(hidden)]
-pub use settings::Settings;
+pub use settings::{EngineSettings, Settings};
 #[doc(hidden)]
 pub use shared::load;
 pub use source::TopologyError;

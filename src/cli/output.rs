@@ -320,6 +320,7 @@ impl Output {
     fn audience(self, details: &PostDetails) -> String {
         let recipients = escape(&details.recipient_names.join(", "));
         let (paint, mark) = match (details.visibility(), recipients.as_str()) {
+            _ if details.members_only.is_some() => (Paint::Attention, "members only".to_owned()),
             (Visibility::Public, _) => return String::new(),
             (Visibility::Unlisted, _) => (Paint::Dim, "unlisted".to_owned()),
             (Visibility::Private, _) => (Paint::Attention, "followers only".to_owned()),
@@ -331,9 +332,10 @@ impl Output {
 
     /// A post's text or content warning. On a terminal, a long text is shortened.
     fn text(self, post: &PostView) -> String {
+        let whole = post.written().with_urls();
         let mut text = match (post.warning(), self.warned) {
-            (Some(warning), Warned::Open) => escape_lines(&format!("{warning}\n{}", post.text)),
-            (warning, _) => escape_lines(warning.unwrap_or(&post.text)),
+            (Some(warning), Warned::Open) => escape_lines(&format!("{warning}\n{whole}")),
+            (warning, _) => escape_lines(warning.unwrap_or(&whole)),
         };
         if post.warning().is_none() || self.warned == Warned::Open {
             text = embeds::after_text(attachments::after_text(text, post), post);
@@ -468,6 +470,12 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     value["visibility"] = json!(post.visibility().name());
     if post.visibility().is_restricted() {
         value["recipients"] = json!(post.details.recipient_names);
+    }
+    if post.details.members_only.is_some() {
+        value["members_only"] = true.into();
+    }
+    if post.is_markdown() {
+        value["markdown"] = post.source().into();
     }
     if let Some(warning) = post.warning() {
         value["warning"] = json!(warning);

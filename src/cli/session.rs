@@ -73,6 +73,8 @@ struct Inner {
     gateways: Vec<String>,
     /// Whether the settings on this machine turn federation on. A copied file may be out of date.
     is_set_to_federate: bool,
+    /// The domain in the site's handles, once a gateway has named it.
+    handle_domain: std::sync::OnceLock<String>,
     /// Held while a post's mentions are fetched. It is fair, so later posts keep their order.
     post_turn: tokio::sync::Mutex<()>,
     /// Whether the user has been warned that the token cannot be saved.
@@ -263,6 +265,7 @@ impl Session {
             cluster: target.shown(),
             gateways: target.gateways(),
             is_set_to_federate: target.file.as_ref().is_some_and(|file| file.settings.federation.is_some()),
+            handle_domain: std::sync::OnceLock::new(),
             post_turn: tokio::sync::Mutex::new(()),
             warned: AtomicBool::new(false),
             tells_source: AtomicBool::new(false),
@@ -339,6 +342,8 @@ impl Session {
     ) -> Result<Acknowledged, Failure> {
         self.shorten_names(&mut op);
         self.fetch_accounts(&op).await?;
+        // A gateway may just have named the domain of the handles.
+        self.shorten_names(&mut op);
         let long = long_texts(&op);
         let result = self.write_with(Retry::ById, id, op, ack).await;
         // A text over the site's limit is a mistake in the command, and has that exit status.

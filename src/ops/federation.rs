@@ -31,6 +31,17 @@ pub(crate) async fn pinned_url(client: &Client) -> Result<Option<String>, Error>
     Ok(client.values_if_supported::<FederationSite>().await?.pop().map(|site| site.url))
 }
 
+/// The domain in the site's handles, once a gateway has pinned it.
+pub(crate) async fn pinned_handle_domain(client: &Client) -> Result<Option<String>, Error> {
+    let site = client.values_if_supported::<FederationSite>().await?.pop();
+    Ok(site.map(|site| handle_domain(&site.url, site.handle_domain.as_deref())))
+}
+
+/// The domain in the handles of a site with this URL and this setting.
+pub(crate) fn handle_domain(url: &str, setting: Option<&str>) -> String {
+    setting.or(url.split('/').nth(2)).unwrap_or_default().to_owned()
+}
+
 /// Whether the site federates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {

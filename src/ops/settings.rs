@@ -116,6 +116,7 @@ impl<'a> Proposal<'a> {
         found.dedup();
         found.extend(self.bucket_problem().await?);
         found.extend(self.abandoned_url().await?);
+        found.extend(self.ignored_handle_domain().await?);
         Ok(found)
     }
 
@@ -142,6 +143,20 @@ impl<'a> Proposal<'a> {
         }
         Ok(self.pinned_url().await?.filter(|pinned| Some(pinned) != url.as_ref()).map(|pinned| {
             format!("other servers know this site as {pinned} for good, and it does not federate at another web.url")
+        }))
+    }
+
+    async fn ignored_handle_domain(&self) -> Result<Option<String>, Error> {
+        let (Some(after), Some(client)) = (&self.after.settings.federation, self.client) else { return Ok(None) };
+        let before = self.before.settings.federation.as_ref().and_then(|config| config.handle_domain.as_ref());
+        if after.handle_domain.as_ref() == before {
+            return Ok(None);
+        }
+        let wanted = federation::handle_domain(&after.url, after.handle_domain.as_deref());
+        Ok(federation::pinned_handle_domain(client).await?.filter(|pinned| *pinned != wanted).map(|pinned| {
+            format!(
+                "other servers know this site's handles at {pinned} for good, so federation.handle_domain has no effect"
+            )
         }))
     }
 

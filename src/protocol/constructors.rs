@@ -253,6 +253,7 @@ impl ExportItem {
             restricted: None,
             post_created: None,
             post_recipients: None,
+            is_private_boost: None,
         }
     }
 }

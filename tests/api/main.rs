@@ -5,12 +5,14 @@
 
 mod access;
 mod archives;
+mod audiences;
 mod auto_delete;
 mod bulk;
 mod cli;
 mod domain_blocks;
 mod entrance;
 mod hardening;
+mod markdown;
 mod media;
 mod polls;
 mod previews;

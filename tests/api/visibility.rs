@@ -14,14 +14,14 @@ use gaggle_testkit::processes::{App, Cluster, PATIENCE, Ups};
 
 const UPDATE: &str = "/api/v1/accounts/update_credentials";
 /// The streams that need no login, and those that do.
-const PUBLIC_STREAMS: [&str; 5] =
+pub(crate) const PUBLIC_STREAMS: [&str; 5] =
     ["public", "public/local", "public/replies", "hashtag?tag=tea", "hashtag/local?tag=tea"];
 const USER_STREAMS: [&str; 3] = ["user", "user/notification", "direct"];
 /// The text of the posts that end what a test reads from a stream.
-const SENTINEL: &str = "sentinel";
+pub(crate) const SENTINEL: &str = "sentinel";
 
 /// The lines of a stream.
-type Lines = Box<dyn Iterator<Item = std::io::Result<String>>>;
+pub(crate) type Lines = Box<dyn Iterator<Item = std::io::Result<String>>>;
 
 /// Runs a test with these users and an anonymous client.
 fn with_users<const N: usize>(names: [&str; N], test: impl FnOnce([App; N], App)) {
@@ -29,7 +29,7 @@ fn with_users<const N: usize>(names: [&str; N], test: impl FnOnce([App; N], App)
     test(site.users(names), site.anonymous());
 }
 
-fn update(user: &App, body: &Value) -> Value {
+pub(crate) fn update(user: &App, body: &Value) -> Value {
     user.call("PATCH", UPDATE, "", body)
 }
 
@@ -38,16 +38,16 @@ fn post(user: &App, visibility: &str, status: &str, parent: &Value) -> Value {
     user.call("POST", "/api/v1/statuses", "", &body)
 }
 
-fn act(user: &App, path: &str) -> Value {
+pub(crate) fn act(user: &App, path: &str) -> Value {
     user.call("POST", &format!("/api/v1/{path}"), "", &Value::Null)
 }
 
-fn path_of(status: &Value) -> String {
+pub(crate) fn path_of(status: &Value) -> String {
     format!("/api/v1/statuses/{}", text(&status["id"]))
 }
 
 /// The permanent id, from the status's `uri`.
-fn slug(status: &Value) -> String {
+pub(crate) fn slug(status: &Value) -> String {
     text(&status["uri"]).rsplit('/').next().unwrap().to_owned()
 }
 
@@ -56,12 +56,12 @@ fn each(list: &Value, key: &str) -> Vec<String> {
     list.as_array().unwrap().iter().map(|item| text(&item[key])).collect()
 }
 
-fn open(user: &App, stream: &str) -> Lines {
+pub(crate) fn open(user: &App, stream: &str) -> Lines {
     Box::new(user.stream(&user.gateways[0], stream, &[]).unwrap())
 }
 
 /// Everything that a stream delivers up to and including the line with this text.
-fn read_until(lines: &mut Lines, end: &str) -> String {
+pub(crate) fn read_until(lines: &mut Lines, end: &str) -> String {
     let mut all = String::new();
     let deadline = Instant::now() + PATIENCE;
     while !all.contains(end) {
@@ -73,7 +73,7 @@ fn read_until(lines: &mut Lines, end: &str) -> String {
 }
 
 /// Opens a WebSocket with these streams, and waits until each has started. A "line" is the text of one frame.
-fn open_socket(user: &App, streams: &[&str]) -> Lines {
+pub(crate) fn open_socket(user: &App, streams: &[&str]) -> Lines {
     let mut socket = TcpStream::connect(&user.gateways[0]).unwrap();
     socket.set_read_timeout(Some(PATIENCE)).unwrap();
     let upgrade = "connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\n\

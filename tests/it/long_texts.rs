@@ -300,7 +300,7 @@ async fn what_keeps_to_the_advertised_limits_is_accepted() {
         let ann = admin(&site, "ann");
         let limits = &ann.get("/api/v2/instance")["configuration"];
         assert_eq!(limits["statuses"]["max_characters"], 10_000);
-        assert_eq!(limits["media_attachments"]["description_limit"], 1_500);
+        assert_eq!(limits["media_attachments"]["description_limit"], 10_000);
         assert_eq!(limits["accounts"]["profile_field_value_limit"], 255);
         documents_have_100_kb(&ann);
         emoji_keep_their_capitals(&ann);

@@ -31,6 +31,7 @@ mod dns;
 mod drill;
 mod federation;
 mod first_requests;
+mod formats;
 mod gateway_status;
 mod handling;
 mod hosts;

@@ -227,8 +227,8 @@ checked_text!(
     /// An account's name, compared case-insensitively (see [`UserName::folded`]).
     UserName,
     "a name",
-    "1 to 32 ASCII letters, digits, '_' or '-'",
-    |text| !text.is_empty() && text.len() <= 32 && is_word(text),
+    "1 to 64 ASCII letters, digits, '_' or '-'",
+    |text| !text.is_empty() && text.len() <= limits::NAME_CHARS_MAX && is_word(text),
     str::parse
 );
 checked_text!(

@@ -28,6 +28,10 @@ pub struct FederationConfig {
     pub activities_per_minute: u32,
     /// Remote posts with one of these lowercase texts are dropped.
     pub rejected_words: Vec<String>,
+    /// Whether other servers must sign their fetches, even if the site is public.
+    pub requires_signatures: bool,
+    /// The domain in handles, if it is not the host of the URL, and unless the cluster has pinned its URL without it.
+    pub handle_domain: Option<String>,
 }
 
 #[derive(Deserialize, Default)]
@@ -40,6 +44,8 @@ pub(super) struct RawFederation {
     media_cache_megabytes: Option<u32>,
     activities_per_minute: Option<Spanned<u32>>,
     reject_words: Option<String>,
+    signed_fetches: Option<bool>,
+    handle_domain: Option<Spanned<String>>,
 }
 
 impl RawFederation {
@@ -57,6 +63,7 @@ impl RawFederation {
         if let Some(zero) = self.activities_per_minute.as_ref().filter(|rate| *rate.get_ref() == 0) {
             return Err(source.error(zero.span(), "activities_per_minute must be at least 1"));
         }
+        let handle_domain = self.handle_domain(source)?;
         let enabled: Option<Range<usize>> = self.enabled.as_ref().filter(|flag| *flag.get_ref()).map(Spanned::span);
         let (Some(span), allows_http) = (enabled, self.allow_http == Some(true)) else { return Ok(None) };
         let url = url.map(str::to_owned).or(first_gateway.filter(|_| allows_http));
@@ -65,6 +72,8 @@ impl RawFederation {
         })?;
         let words = self.reject_words.iter().flat_map(|words| words.split(',')).map(|word| word.trim().to_lowercase());
         Ok(Some(FederationConfig {
+            handle_domain: handle_domain.filter(|domain| url.split('/').nth(2) != Some(domain)),
+            requires_signatures: self.signed_fetches == Some(true),
             url,
             allows_http,
             is_allow_list: self.allow_list == Some(true),
@@ -73,5 +82,22 @@ impl RawFederation {
             activities_per_minute: self.activities_per_minute.as_ref().map_or(3_000, |rate| *rate.get_ref()),
             rejected_words: words.filter(|word| !word.is_empty()).collect(),
         }))
+    }
+
+    /// The domain in lowercase. Only a test site's may have a port.
+    fn handle_domain(&self, source: &Source<'_>) -> Result<Option<String>, TopologyError> {
+        let Some(written) = &self.handle_domain else { return Ok(None) };
+        let domain = written.get_ref().trim().to_ascii_lowercase();
+        let has_test_port = |(_, port): &(&str, &str)| self.allow_http == Some(true) && port.parse::<u16>().is_ok();
+        let host = domain.rsplit_once(':').filter(has_test_port).map_or(domain.as_str(), |(host, _)| host);
+
+        let is_label = |label: &str| {
+            (1..=63).contains(&label.len()) && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+        };
+        if !host.contains('.') || !host.split('.').all(is_label) {
+            let reason = "handle_domain must be a domain in ASCII, such as \"example.org\", without https://";
+            return Err(source.error(written.span(), reason));
+        }
+        Ok(Some(domain))
     }
 }

@@ -20,11 +20,12 @@ use super::failover::RawFailover;
 use super::federation::RawFederation;
 use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
-use super::settings::Settings;
+use super::settings::{EngineSettings, Settings};
 use super::source::{Source, TopologyError};
 use super::store::RawStore;
 use super::typed::{self, Overrides};
 use crate::id::{HostId, ProcessId, is_word};
+use crate::limits;
 use crate::limits::{CONFIGURATION_BYTES_MAX, HOST_PROCESSES_MAX, HOSTS_MAX, POSTS_AGE_MIN};
 
 /// The default of `[log] kept`: some minutes of a busy cluster, so that a restarted host catches up from the log,
@@ -136,6 +137,33 @@ struct RawPosts {
     max_age: Option<Spanned<String>>,
     max_count: Option<Spanned<u64>>,
     max_characters: Option<Spanned<usize>>,
+    max_attachments: Option<Spanned<usize>>,
+}
+
+impl RawPosts {
+    fn engine_settings(&self, source: &Source<'_>) -> Result<EngineSettings, TopologyError> {
+        // Released programs rely on the defaults, so a limit can only be raised.
+        let raised = |key: &str, value: Option<&Spanned<usize>>, default: usize, max: usize| match value {
+            Some(value) if !(default..=max).contains(value.get_ref()) => {
+                Err(source.error(value.span(), format!("{key} must be a number from {default} to {max}")))
+            }
+            Some(_) | None => Ok(value.map(|value| *value.get_ref()).filter(|value| *value != default)),
+        };
+        Ok(EngineSettings {
+            post_chars: raised(
+                "max_characters",
+                self.max_characters.as_ref(),
+                limits::POST_CHARS_MAX,
+                limits::LONG_POST_CHARS_MAX,
+            )?,
+            attachments: raised(
+                "max_attachments",
+                self.max_attachments.as_ref(),
+                limits::POST_ATTACHMENTS_MAX,
+                limits::WIDE_ATTACHMENTS_MAX,
+            )?,
+        })
+    }
 }
 
 #[derive(Deserialize)]
@@ -328,14 +356,8 @@ impl Checker<'_> {
         };
         let first_gateway = raw.host.iter().flat_map(|host| &host.process).find_map(|process| process.http.as_ref());
         let first_gateway = first_gateway.map(|addr| format!("http://{}", addr.get_ref()));
-        // Released programs may post 1,000 characters, so the limit cannot be lower.
-        let post_chars = |chars: &Spanned<usize>| match *chars.get_ref() {
-            chars @ crate::limits::POST_CHARS_MAX..=crate::limits::LONG_POST_CHARS_MAX => Ok(chars),
-            _ => Err(source.error(chars.span(), "max_characters must be a number from 1000 to 10000")),
-        };
-        let post_chars = raw.posts.max_characters.as_ref().map(post_chars).transpose()?;
         Ok(Settings {
-            post_chars: post_chars.filter(|chars| *chars != crate::limits::POST_CHARS_MAX),
+            engine: raw.posts.engine_settings(source)?,
             federation: raw.federation.check(source, web.url.as_deref(), first_gateway)?,
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,

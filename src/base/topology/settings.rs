@@ -59,8 +59,8 @@ pub struct Settings {
     pub has_link_previews: bool,
     /// Whether the posts of a spam wave are filtered until staff decide.
     pub holds_waves: bool,
-    /// The most characters of a new post, if not the default.
-    pub post_chars: Option<usize>,
+    /// What admission and queries need.
+    pub engine: EngineSettings,
     /// The stamp of the bucket's credentials, if they are the cluster's. Their path stays the same when they change.
     pub(super) credentials_stamp: u64,
     /// The `public` address of each host that has one.
@@ -69,6 +69,16 @@ pub struct Settings {
     pub(super) listen: BTreeMap<ProcessId, SocketAddr>,
     /// The DNS name in the `addr` of each process that has one.
     pub(super) names: BTreeMap<ProcessId, String>,
+}
+
+/// The settings that the engine takes as one input, at the start and after each change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EngineSettings {
+    /// The most characters of a new post, if not the default.
+    pub post_chars: Option<usize>,
+    /// The most attachments of a new post, if not the default.
+    pub attachments: Option<usize>,
 }
 
 impl Settings {

@@ -2,6 +2,7 @@
 //! with a single-use code, and logs out when it is done.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
@@ -163,12 +164,22 @@ impl<'a> Uploader<'a> {
 }
 
 /// Whether the site federates, which it does if it has a server actor. `None` if no gateway says.
-pub(super) async fn federates(gateways: &[String]) -> Option<bool> {
+///
+/// The gateway of a site that does is also asked for the domain of its handles, unless that is known.
+pub(super) async fn federates(gateways: &[String], handle_domain: &OnceLock<String>) -> Option<bool> {
     let http = HttpClientBuilder::for_urls(gateways, CONNECT_WAIT).and_then(HttpClientBuilder::build).ok()?;
     for base in gateways {
         let response = get(&http, Request::get(format!("{base}/actor")), PROBE_WAIT).await;
         if let Ok((StatusCode::OK | StatusCode::NOT_FOUND, actor)) = response {
-            return Some(actor["inbox"].is_string());
+            let federates = actor["inbox"].is_string();
+            if federates
+                && handle_domain.get().is_none()
+                && let Ok((_, site)) = get(&http, Request::get(format!("{base}/api/gaggle/site")), PROBE_WAIT).await
+                && let Some(domain) = site["domain"].as_str()
+            {
+                handle_domain.get_or_init(|| domain.to_owned());
+            }
+            return Some(federates);
         }
     }
     None

@@ -2,7 +2,7 @@
 
 use super::Session;
 use gaggle_base::id::PostText;
-use gaggle_client::text::shorten_local_mentions;
+use gaggle_client::text::{Format, shorten_local_mentions};
 use gaggle_client::v2::{Operation, RecordKey};
 use gaggle_federation::discovery::Handle;
 
@@ -23,14 +23,18 @@ impl Session {
 
     /// Shortens the mentions in a post or edit, or the name of the account that a write concerns.
     pub(super) fn shorten_names(&self, op: &mut Operation) {
-        let shorten = |text: &mut PostText| {
-            if let Ok(short) = PostText::stored(self.local_text(text.as_str())) {
+        let shorten = |text: &mut PostText, format: Format| {
+            if let Ok(short) = PostText::stored(format.shorten_local_mentions(text.as_str(), |one| self.is_local(one)))
+            {
                 *text = short;
             }
         };
         match op {
-            Operation::Post(post) => shorten(&mut post.text),
-            Operation::Revision(revision) => revision.change.text.iter_mut().for_each(shorten),
+            Operation::Post(post) => shorten(&mut post.text, Format::of(post.is_markdown)),
+            Operation::Revision(revision) => {
+                let format = Format::of(revision.change.is_markdown);
+                revision.change.text.iter_mut().for_each(|text| shorten(text, format));
+            }
             Operation::Record(record) => {
                 if let RecordKey::Account(name) = &mut record.key {
                     *name = self.local_name(name);
@@ -41,10 +45,13 @@ impl Session {
         }
     }
 
-    /// Whether a domain is that of a gateway, with or without its port.
+    /// Whether a domain is that of the handles, or that of a gateway with or without its port.
     pub(super) fn is_local(&self, domain: &str) -> bool {
         let names = || self.gateways().iter().filter_map(|base| Some(base.split_once("://")?.1));
         let without_port = names().filter_map(|name| Some(name.rsplit_once(':')?.0));
-        names().chain(without_port).any(|name| name.eq_ignore_ascii_case(domain))
+        names()
+            .chain(without_port)
+            .chain(self.0.handle_domain.get().map(String::as_str))
+            .any(|name| name.eq_ignore_ascii_case(domain))
     }
 }

@@ -12,7 +12,7 @@ use crate::posts;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::text::remote_mentions;
+use gaggle_client::text::Format;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{
     Collection, NewPost, Operation, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility,
@@ -36,7 +36,7 @@ impl Session {
         if Handle::parse(&name).is_some() && !self.is_stored(&name).await? {
             self.fetch_all(std::slice::from_ref(&name), self.federates().await).await.into_iter().try_for_each(Err)?;
         }
-        Ok(name)
+        Ok(self.local_name(&name))
     }
 
     /// Whether a mention of this name or handle may address an account.
@@ -118,7 +118,8 @@ impl Session {
             }
             Operation::Revision(revision) => {
                 let text = revision.change.text.as_ref().map_or("", |text| text.as_str());
-                let (missing, federates) = self.fetch_missing(mentions(text)).await?;
+                let (missing, federates) =
+                    self.fetch_missing(mentions(text, Format::of(revision.change.is_markdown))).await?;
                 if federates == Federates::Yes {
                     self.warn_of(&missing);
                 }
@@ -141,7 +142,11 @@ impl Session {
     async fn fetch_recipients(&self, post: &NewPost) -> Result<(), Failure> {
         let handles = post.to.iter().filter(|name| Handle::parse(name).is_some()).cloned().collect();
         self.fetch_missing(handles).await?.0.into_iter().try_for_each(Err)?;
-        let handles = if post.local_only == Some(true) { Vec::new() } else { mentions(post.text.as_str()) };
+        let handles = if post.local_only == Some(true) {
+            Vec::new()
+        } else {
+            mentions(post.text.as_str(), Format::of(post.is_markdown))
+        };
         let (missing, federates) = self.fetch_missing(handles).await?;
         // On a site that does not federate, a handle is only text.
         let Some(first) = missing.first().filter(|_| federates != Federates::No) else { return Ok(()) };
@@ -189,6 +194,11 @@ impl Session {
 
     /// Fetches accounts by their lowercase handles. Returns a failure for each that is not found.
     async fn fetch_all(&self, handles: &[String], federates: Federates) -> Vec<Failure> {
+        // Only now may a gateway have named the domain of the site's own handles.
+        let handles = &Vec::from_iter(handles.iter().filter(|handle| self.local_name(handle).contains('@')).cloned());
+        if handles.is_empty() {
+            return Vec::new();
+        }
         let all_unknown = |reason| handles.iter().map(|handle| unknown(handle, reason)).collect();
         let results = match federates {
             Federates::No => return all_unknown("this site does not federate"),
@@ -228,7 +238,7 @@ impl Session {
     }
 
     async fn federates(&self) -> Federates {
-        match gateway::federates(self.gateways()).await {
+        match gateway::federates(self.gateways(), &self.0.handle_domain).await {
             Some(true) => Federates::Yes,
             Some(false) => Federates::No,
             None if self.0.is_set_to_federate => Federates::Yes,
@@ -247,8 +257,8 @@ impl Session {
 }
 
 /// The lowercase handles that a text mentions, as far as admission reads them.
-fn mentions(text: &str) -> Vec<String> {
-    let handles = remote_mentions(text).into_iter().take(limits::POST_TOPICS_MAX);
+fn mentions(text: &str, format: Format) -> Vec<String> {
+    let handles = format.remote_mentions(text).into_iter().take(limits::POST_TOPICS_MAX);
     handles.map(|handle| text[handle.start + 1..handle.end].to_lowercase()).collect()
 }
 

@@ -118,7 +118,7 @@ pub use gaggle_protocol::model::users::inbox::InboxState;
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Defaults;
 #[doc(hidden)]
-pub use gaggle_protocol::model::users::preferences::Preferences;
+pub use gaggle_protocol::model::users::preferences::{Preferences, WebVisibility};
 #[doc(hidden)]
 pub use gaggle_protocol::model::users::wave;
 #[doc(hidden)]

@@ -333,6 +333,8 @@ pub enum Input {
     JointStart,
     /// One of those processes has exited.
     JointStartFailed,
+    /// The settings of admission and queries, at the start and after each change.
+    Settings(gaggle_base::topology::EngineSettings),
 }
 
 /// An effect that a node asks the shell to perform.

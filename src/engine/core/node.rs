@@ -174,14 +174,6 @@ impl Node {
         }
     }
 
-    /// The new node with the setting `posts.max_characters`. [`NodeConfig`] is released, and cannot gain a field.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_post_chars(mut self, chars: Option<usize>) -> Self {
-        self.serving.set_post_chars(chars);
-        self
-    }
-
     /// Handles an event, and appends its effects to `out`.
     pub fn handle_input(&mut self, now: Now, input: Input, out: &mut Outputs) {
         if self.phase == Phase::Gone {
@@ -336,6 +328,7 @@ impl Node {
             Input::Reported(report) => self.on_own_report(report, out),
             Input::JointStart => self.await_siblings(now.mono + limits::JOINT_START_WAIT),
             Input::JointStartFailed => self.await_siblings(now.mono + limits::ELECTION_WAIT),
+            Input::Settings(settings) => self.serving.on_settings(settings),
             Input::Terminate => self.on_terminate(now),
         }
     }

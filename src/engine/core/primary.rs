@@ -168,6 +168,10 @@ impl Primary {
         self.writer.epoch()
     }
 
+    pub(crate) fn on_settings(&mut self, settings: gaggle_base::topology::EngineSettings) {
+        self.settings.site.settings = settings;
+    }
+
     pub(crate) fn store_state(&self) -> &StoreState {
         &self.store_state
     }

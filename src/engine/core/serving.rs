@@ -51,7 +51,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now};
-use gaggle_base::topology::Topology;
+use gaggle_base::topology::{EngineSettings, Topology};
 
 /// One process's part in serving its host.
 #[derive(Debug)]
@@ -175,8 +175,12 @@ impl Serving {
         }
     }
 
-    pub(crate) fn set_post_chars(&mut self, chars: Option<usize>) {
-        self.settings.texts.post_chars = chars;
+    /// Applies the site's settings, also to a primary that is running.
+    pub(crate) fn on_settings(&mut self, settings: EngineSettings) {
+        self.settings.site.settings = settings;
+        if let Some(leadership) = self.leadership_mut() {
+            leadership.primary.on_settings(settings);
+        }
     }
 
     fn leadership(&self) -> Option<&Leadership> {

@@ -14,7 +14,7 @@ use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
 use crate::social::auth::devices;
 use crate::social::compaction::removed;
-use crate::social::context::{AdmissionRules, Context, Intent, Source, TextRules};
+use crate::social::context::{AdmissionRules, Context, Intent, SiteRules, Source};
 use crate::social::entrance;
 use crate::social::implied::{self, Implied};
 use crate::social::posts::backdate::{self, NextEntry};
@@ -60,7 +60,7 @@ pub struct OperationRequest {
     /// Set if it is an app's act.
     pub(crate) terms: Option<ActTerms>,
     pub(crate) intent: Intent,
-    pub(crate) texts: TextRules,
+    pub(crate) site: SiteRules,
 }
 
 #[doc(hidden)]
@@ -75,7 +75,7 @@ impl OperationRequest {
             readers: Readers::Everybody,
             terms: None,
             intent: Intent::Change,
-            texts: TextRules::default(),
+            site: SiteRules::default(),
         }
     }
 }
@@ -123,7 +123,7 @@ pub(crate) fn admit(
         let OperationRequest { key, id, op, .. } = request.to_mut();
         imported_ids::localize(rows, UserId::of(key), id, op)?;
     }
-    let OperationRequest { key, id, op, rules, scope, readers, terms, intent, texts } = request.as_ref();
+    let OperationRequest { key, id, op, rules, scope, readers, terms, intent, site } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { writer(rows, key, rules.source, op)? };
     let AdmissionContext { held, wall, version, .. } = *host;
@@ -137,7 +137,7 @@ pub(crate) fn admit(
         id,
         wall,
         rules,
-        texts: *texts,
+        site: *site,
         scope: *scope,
         readers: *readers,
         version,

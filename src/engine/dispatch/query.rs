@@ -30,7 +30,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::topology::Readers;
+use gaggle_base::topology::{EngineSettings, Readers};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::{RecordKey, Value};
@@ -55,8 +55,7 @@ pub struct QueryRequest {
     pub high_watermark: VersionVector,
     /// No entry with this timestamp or an earlier one can still arrive. Only the queries of an inbox need it.
     pub(crate) stable: Hlc,
-    /// The setting `posts.max_characters`.
-    pub(crate) post_chars: Option<usize>,
+    pub(crate) settings: EngineSettings,
     /// Whether the response also gets the accounts that it names.
     #[doc(hidden)]
     pub with_accounts: bool,
@@ -85,7 +84,7 @@ impl QueryRequest {
             readers,
             high_watermark,
             stable: Hlc::ZERO,
-            post_chars: None,
+            settings: EngineSettings::default(),
             with_accounts: false,
             now: Wall(0),
         }
@@ -191,7 +190,7 @@ impl QueryRequest {
             Query::Suggestions(limit) => suggestions::read(viewer, *limit),
             Query::Activity(now) => trends::activity(viewer, *now),
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
-            Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable, self.post_chars)?,
+            Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable, self.settings)?,
             Query::FollowedTags => hashtags::followed(view, user),
             Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,

@@ -53,6 +53,7 @@ pub struct WriteId(pub u64);
 /// A write never leaves its process. The primary queues writes, and [`commit`] applies them together and returns a
 /// [`WriteOutcome`] for each.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "the large variant is the frequent one")]
 pub enum Write {
     /// A version 1 request of a client.
     Request(WriteRequest),

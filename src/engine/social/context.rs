@@ -28,11 +28,10 @@ pub struct AdmissionRules {
     pub in_debt: Box<[UserId]>,
 }
 
-/// What decides how long a post and its edits may be. [`AdmissionRules`] is released, and cannot gain a field.
+/// What admission knows of the site besides [`AdmissionRules`], which is released and cannot gain a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct TextRules {
-    /// The setting `posts.max_characters`.
-    pub(crate) post_chars: Option<usize>,
+pub(crate) struct SiteRules {
+    pub(crate) settings: gaggle_base::topology::EngineSettings,
     /// The number of hosts that accept writes.
     pub(crate) hosts: usize,
 }
@@ -91,7 +90,7 @@ pub struct Context<'a> {
     /// The time at which the batch of writes was made.
     pub wall: Wall,
     pub rules: &'a AdmissionRules,
-    pub(crate) texts: TextRules,
+    pub(crate) site: SiteRules,
     /// Which posts the client knows of.
     pub scope: Scope,
     /// Who may read the site.
@@ -122,7 +121,12 @@ impl<'a> Context<'a> {
         if self.is_import() || self.is_job() {
             return TextLimit::of_site(Some(limits::LONG_POST_CHARS_MAX));
         }
-        TextLimit::of_site(self.texts.post_chars).at_version(self.version)
+        TextLimit::of_site(self.site.settings.post_chars).at_version(self.version)
+    }
+
+    /// The limit that holds at the cluster's version: an earlier one, or the wider one of version 17.
+    pub(crate) fn widened(&self, earlier: usize, wide: usize) -> usize {
+        if self.version >= gaggle_base::capability::WIDE_LIMITS { wide } else { earlier }
     }
 
     /// Whether a gateway writes what another server has sent.

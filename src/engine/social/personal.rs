@@ -23,12 +23,12 @@ use gaggle_protocol::model::text::TextLimit;
 use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
 use gaggle_protocol::unknown_variant;
 
-/// Evaluates a query, given the host's stable timestamp and the setting `posts.max_characters`.
+/// Evaluates a query, given the host's stable timestamp and the site's settings.
 pub(crate) fn read(
     viewer: &Viewer<'_>,
     query: &PersonalQuery,
     stable: Hlc,
-    post_chars: Option<usize>,
+    settings: gaggle_base::topology::EngineSettings,
 ) -> Result<QueryResponse, Refusal> {
     let view = viewer.view;
     let preferences = &viewer.preferences;
@@ -42,7 +42,9 @@ pub(crate) fn read(
             let members = preferences.members(*list).into_iter();
             Value::of(&members.map(|user| names::shown_or_id(view.rows, user)).collect::<Vec<_>>())
         }
-        PersonalQuery::PostLimit => Value::of(&TextLimit::of_site(post_chars).at_version(meta::version(view.rows))),
+        PersonalQuery::PostLimit => {
+            Value::of(&TextLimit::of_site(settings.post_chars).at_version(meta::version(view.rows)))
+        }
         PersonalQuery::FollowedMatches(text) => return Ok(directory::search_followed(viewer, text)),
         PersonalQuery::ListsWith(account) => {
             let lists = preferences.lists().into_iter().map(|(id, _)| id);

@@ -35,10 +35,11 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     match &entry.payload {
         Payload::Post(post) => {
             let id = PostId { author: entry.user, request: entry.request.clone() };
-            of_post(&id, post.extension.poll.is_some(), post.text.as_str())
+            of_post(&id, post.extension.poll.is_some(), post.source().as_str())
         }
         Payload::Revision(Revision { post, change, .. }) => {
-            of_post(post, change.poll.is_some(), change.text.as_ref().map_or("", |text| text.as_str()))
+            let source = change.markup.as_ref().map(|markup| &markup.source).or(change.text.as_ref());
+            of_post(post, change.poll.is_some(), source.map_or("", |text| text.as_str()))
         }
         Payload::Record(Record {
             collection: Collection::Boost, key: RecordKey::Post(post), value: Value::On, ..

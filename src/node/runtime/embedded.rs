@@ -67,7 +67,6 @@ pub async fn run_embedded_with(
         writer: RunIn::Task,
         files: None,
         memory: None,
-        post_chars: None,
     };
     let has_gateway = gateway.is_some();
     if let Some(GatewayResources { connections, files, skipped_us, virtual_start }) = gateway {

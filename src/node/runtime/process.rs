@@ -274,7 +274,6 @@ async fn run(
 
     let topology_hash = settings.unresolved(&options.topology).hash();
     let setup = tasks::Setup {
-        post_chars: settings.post_chars,
         config: NodeConfig { pid: me.pid, topology_hash, ..node_config(options, &*store)? },
         endpoint: endpoint.clone(),
         files: Some(FileServer::of_disk(repair.files.clone(), &lmdb)),
@@ -288,7 +287,7 @@ async fn run(
     let mut tasks = tasks::start(setup, &process.host, &process.data, others).map_err(start_error)?;
     let (applied, layers) = watch::channel(None);
     let sync = SettingsSync { place: options.place()?, file: file.clone(), identity, store: Arc::clone(&lmdb), layers };
-    start_settings(&tasks, sync, &settings, process, repair.files.clone());
+    start_settings(&mut tasks, sync, &settings, process, repair.files.clone());
     start_upkeep(&mut tasks, process, &repair, Arc::clone(&lmdb), history).map_err(start_error)?;
     joint_start::follow(&mut tasks);
     let Tasks { driver, first, events, tracker, cancel } = tasks;
@@ -341,16 +340,20 @@ fn start_history(repair: &Repair, me: ProcessId) -> (Arc<Notify>, AbortOnDropHan
 
 /// Starts following the cluster's settings.
 fn start_settings(
-    Tasks { tracker, cancel, .. }: &Tasks,
+    Tasks { tracker, cancel, first, events, .. }: &mut Tasks,
     sync: SettingsSync,
     settings: &Settings,
     process: &LocalProcess,
     files: Files,
 ) {
     let start = (sync.place.topology.clone(), settings.clone());
+    first.push(Input::Settings(settings.engine));
+    let events = events.clone();
     let update = live::follow(start.clone(), move |_, settings| {
         files.update(&settings);
-        async {}
+        // An error means that the driver has ended.
+        let events = events.clone();
+        async move { events.send(super::event::Event::Input(Input::Settings(settings.engine))).await }
     });
     tracker.spawn(cancel.clone().run_until_cancelled_owned(update));
     if process.spec.http.is_some() {

@@ -38,8 +38,6 @@ use gaggle_net::{Keyring, NodeEndpoint};
 /// What the tasks need.
 pub(super) struct Setup {
     pub(super) config: NodeConfig,
-    /// The setting `posts.max_characters`.
-    pub(super) post_chars: Option<usize>,
     pub(super) endpoint: NodeEndpoint,
     pub(super) store: Arc<dyn Store>,
     pub(super) keyring: Keyring,
@@ -68,7 +66,7 @@ pub(super) fn start(
     data: &Path,
     siblings: impl Iterator<Item = ProcessId>,
 ) -> std::io::Result<Tasks> {
-    let Setup { config, post_chars, endpoint, store, keyring, clock, writer, files, memory } = setup;
+    let Setup { config, endpoint, store, keyring, clock, writer, files, memory } = setup;
     endpoint.expect_peers(
         config.topology.processes().filter(|process| process.id != config.me).map(|process| process.addr),
     );
@@ -122,7 +120,7 @@ pub(super) fn start(
         tracker.spawn(cancel.clone().run_until_cancelled_owned(memory::accept_all(Arc::clone(&shared), connections)));
     }
     tracker.spawn(inbound::accept_all(shared));
-    let driver = Driver::new(Node::new(config, clock.now()).with_post_chars(post_chars), clock, channels);
+    let driver = Driver::new(Node::new(config, clock.now()), clock, channels);
     Ok(Tasks { driver, first, events, tracker, cancel })
 }
 

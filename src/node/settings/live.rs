@@ -18,6 +18,7 @@ pub(crate) fn update((topology, settings): (&mut Topology, &mut Settings), new: 
     let contact = new.0.web.contact.clone();
     let new = new.1.clone();
     topology.web.contact = contact;
+    settings.engine = new.engine;
     settings.email = new.email;
     settings.alerts = new.alerts;
     settings.federation = new.federation;

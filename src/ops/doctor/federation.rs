@@ -1,4 +1,5 @@
-//! Checks that other servers can discover a site that federates. It requests nothing but the site's own pinned URL.
+//! Checks that other servers can discover a site that federates. It requests nothing but the site's own pinned URL
+//! and the domain of its handles.
 
 use std::time::Duration;
 
@@ -8,8 +9,9 @@ use serde_json::Value;
 
 use super::finding::{Finding, bad, good};
 use crate::error::Error;
-use crate::federation::pinned_url;
+use crate::federation::{handle_domain, pinned_handle_domain, pinned_url};
 use crate::topology_file::TopologyFile;
+use gaggle_base::topology::FederationConfig;
 use gaggle_client::v2::Client;
 use gaggle_federation::discovery::WebFinger;
 use gaggle_federation::{MEDIA_TYPE, authority, http_url, same_origin};
@@ -30,8 +32,8 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
         let message = "federation.allow_http is on, so posts may cross the network unencrypted";
         findings.push(bad(CHECK, message, "it is for tests; run `gaggle config unset federation.allow_http`"));
     }
-    match read_pinned_url(file).await {
-        Ok(Some(pinned)) => {
+    match read_pinned(file).await {
+        Ok(Some((pinned, domain))) => {
             if pinned != config.url {
                 let message = format!("other servers know this site as {pinned}, but web.url is {}", config.url);
                 findings.push(bad(CHECK, message, format!("run `gaggle config set web.url {pinned}`")));
@@ -41,6 +43,7 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
                 Ok(()) => good(CHECK, format!("WebFinger, the server actor and NodeInfo respond at {pinned}")),
                 Err(problem) => bad(CHECK, format!("other servers cannot discover this site: {problem}"), hint),
             });
+            findings.extend(check_handles(config, &pinned, &domain).await);
         }
         Ok(None) => {
             let hint = "a gateway does that once most hosts are up and all are upgraded; see `gaggle status`";
@@ -54,11 +57,58 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
     findings
 }
 
-async fn read_pinned_url(file: &TopologyFile) -> Result<Option<String>, Error> {
+/// The site's URL and the domain of its handles.
+async fn read_pinned(file: &TopologyFile) -> Result<Option<(String, String)>, Error> {
     let client = Client::connect(file.operator_options()?.timeout(RESPONSE_TIMEOUT)).await?;
-    let url = pinned_url(&client).await;
+    let pinned = async { Ok(pinned_url(&client).await?.zip(pinned_handle_domain(&client).await?)) }.await;
     client.close().await;
-    url
+    pinned
+}
+
+/// Finds nothing if the handles have the domain of the site's URL, as they are meant to.
+async fn check_handles(config: &FederationConfig, base: &str, domain: &str) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    if let Some(wanted) = config.handle_domain.as_ref().filter(|wanted| *wanted != domain) {
+        let message = format!("other servers know the handles at {domain}, but federation.handle_domain is {wanted}");
+        findings.push(bad(CHECK, message, format!("run `gaggle config set federation.handle_domain {domain}`")));
+    }
+    if domain != handle_domain(base, None) {
+        let hint = format!("redirect /.well-known/webfinger at {domain} to {base}, with its query");
+        findings.push(match follow_handle(base, domain).await {
+            Ok(()) => good(CHECK, format!("WebFinger at {domain} leads to {base}")),
+            Err(problem) => bad(CHECK, format!("other servers cannot find the handles at {domain}: {problem}"), hint),
+        });
+    }
+    findings
+}
+
+/// Looks up a handle at its domain, which must pass the request on or redirect it to the site.
+async fn follow_handle(base: &str, domain: &str) -> Result<(), String> {
+    let origin = format!("{}://{domain}", base.split(':').next().unwrap_or_default());
+    let http = HttpClientBuilder::for_urls(&[base, &origin], RESPONSE_TIMEOUT).and_then(HttpClientBuilder::build);
+    let http = http.map_err(|error| error.to_string())?;
+
+    let mut url = format!("{origin}/.well-known/webfinger?resource=acct:{SERVER_ACTOR}@{domain}");
+    if let Some(location) = redirect(&http, &url).await {
+        if !location.starts_with(&format!("{base}/")) {
+            return Err(format!("{url} redirects to {location}"));
+        }
+        url = location;
+    }
+    check_webfinger(&http, &url, &format!("{base}/actor")).await
+}
+
+/// Where a URL redirects to, if it does.
+async fn redirect(http: &HttpClient, url: &str) -> Option<String> {
+    let request = Request::get(url).body(Body::empty()).ok()?;
+    let response = tokio::time::timeout(RESPONSE_TIMEOUT, http.request(request)).await.ok()?.ok()?;
+    let location = response.headers().get(header::LOCATION).filter(|_| response.status().is_redirection())?;
+    location.to_str().ok().map(str::to_owned)
+}
+
+async fn check_webfinger(http: &HttpClient, url: &str, actor: &str) -> Result<(), String> {
+    let found = WebFinger::parse(get(http, url, "application/jrd+json").await?.to_string().as_bytes());
+    if found.actor == http_url(actor) { Ok(()) } else { Err(format!("{url} does not lead to {actor}")) }
 }
 
 /// Takes the steps of another server, and returns the first problem.
@@ -69,10 +119,7 @@ async fn discover(base: &str) -> Result<(), String> {
     let actor = format!("{base}/actor");
 
     let url = format!("{base}/.well-known/webfinger?resource=acct:{SERVER_ACTOR}@{}", authority(&site));
-    let found = WebFinger::parse(get(&http, &url, "application/jrd+json").await?.to_string().as_bytes());
-    if found.actor != http_url(&actor) {
-        return Err(format!("{url} does not lead to {actor}"));
-    }
+    check_webfinger(&http, &url, &actor).await?;
     let document = get(&http, &actor, MEDIA_TYPE).await?;
     if document["id"] != *actor || !document["publicKey"]["publicKeyPem"].is_string() {
         return Err(format!("{actor} is not this site's actor"));

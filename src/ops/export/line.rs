@@ -4,7 +4,7 @@
 //! Each line has its own version: the lowest that can express it. A version 1 importer ignores unknown keys, and would
 //! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
 //! Likewise a line with attachments has version 3, because an older importer would drop them, and a line that needs
-//! cluster version 7 has version 4.
+//! cluster version 7 has version 4. Version 5 is for Markdown, and for the audiences that an older importer would widen.
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
@@ -15,6 +15,7 @@ use gaggle_base::convert;
 use gaggle_base::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_client::text::Format;
 use gaggle_client::v2::{
     Attachment, Change, Collection, ExportItem, FileRef, NewPost, Operation, Payload, PostExtension, PostId,
     Presentation, Record, RecordKey, Revision, Value, Visibility,
@@ -29,6 +30,8 @@ const VERSION_2: u8 = 2;
 const VERSION_3: u8 = 3;
 /// The version of lines with a collection or a post field of cluster version 7.
 const VERSION_4: u8 = 4;
+/// The version of lines with a format, an audience, a collection or a long name of cluster version 17.
+const VERSION_5: u8 = 5;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
 
@@ -50,6 +53,12 @@ pub struct Line {
     /// version 3 post always has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visibility: Option<Visibility>,
+    /// `true` if the post that the event creates is public or unlisted, but only for the site's accounts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    members_only: Option<bool>,
+    /// The media type of the text of a post or an edit, unless that is plain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    content_type: Option<String>,
     /// The media files that the line refers to. It is written as their hashes, and not read.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty", serialize_with = "hashes")]
     pub files: Vec<FileRef>,
@@ -165,7 +174,7 @@ impl From<&Value> for RecordValue {
 pub enum LineError {
     #[error(transparent)]
     Json(#[from] serde_json::Error),
-    #[error("unsupported format version {0}, expected {VERSION_1} to {VERSION_4}")]
+    #[error("unsupported format version {0}, expected {VERSION_1} to {VERSION_5}")]
     Version(u8),
     #[error("a version {0} post needs `visibility`")]
     NoVisibility(u8),
@@ -264,7 +273,7 @@ impl Line {
                 let recipients = post.extension.audience.iter().flat_map(|audience| &audience.recipients);
                 Event::Post {
                     post: post_text(&PostId { author: item.user, request: item.request.clone() }),
-                    text: post.text.clone(),
+                    text: post.source().clone(),
                     reply_to: post.reply_to.as_ref().map(post_text),
                     presentation: post.presentation.clone(),
                     recipients: recipients.map(ToString::to_string).collect(),
@@ -276,11 +285,11 @@ impl Line {
             }
             Payload::Revision(Revision {
                 post,
-                change: Change { text: Some(text), presentation, attachments, poll, .. },
+                change: Change { text: Some(text), presentation, attachments, poll, markup, .. },
                 ..
             }) => Event::Edit {
                 post: post_text(post),
-                text: text.clone(),
+                text: markup.as_ref().map_or(text, |markup| &markup.source).clone(),
                 presentation: presentation.clone(),
                 attachments: attachment_values(attachments.as_deref()),
                 poll: poll.clone(),
@@ -307,7 +316,11 @@ impl Line {
             | _ => item.restricted,
         };
         let is_new_collection = matches!(&event, Event::Set { setting, .. } if setting.since() > VERSION_1_CLUSTER);
-        let v = if is_version_4 {
+        let members_only = if let Payload::Post(post) = &item.payload { post.extension.members_only } else { None };
+        let content_type = is_markdown(&item.payload).then(|| Format::Markdown.media_type().to_owned());
+        let v = if members_only.or(item.is_private_boost).is_some() || content_type.is_some() || event.is_version_5() {
+            VERSION_5
+        } else if is_version_4 {
             VERSION_4
         } else if is_version_3 {
             VERSION_3
@@ -321,21 +334,22 @@ impl Line {
         let id = item.request.clone();
         let at = rfc3339(item.at.wall());
         let cursor = convert::to_text(&item.cursor);
-        Some(Self { v, id, at, by, event, visibility, files, cursor })
+        Some(Self { v, id, at, by, event, visibility, members_only, content_type, files, cursor })
     }
 
     /// Parses a line. The error says what is wrong with it.
     pub(crate) fn parse(text: &str) -> Result<Self, LineError> {
         let line: Self = serde_json::from_str(text)?;
         match line.v {
-            VERSION_1..=VERSION_4 => Ok(line),
+            VERSION_1..=VERSION_5 => Ok(line),
             other => Err(LineError::Version(other)),
         }
     }
 
-    /// Whether it creates a followers-only or direct post.
+    /// Whether it creates a followers-only or direct post, or one for members only.
     pub fn is_private_post(&self) -> bool {
-        matches!(self.event, Event::Post { .. }) && self.visibility.is_some_and(Visibility::is_restricted)
+        let is_private = self.members_only == Some(true) || self.visibility.is_some_and(Visibility::is_restricted);
+        matches!(self.event, Event::Post { .. }) && is_private
     }
 
     /// Converts the line to the write that imports it.
@@ -371,6 +385,9 @@ impl Line {
 
     fn undated_request(self) -> Result<Request, LineError> {
         let key = self.by.map(|by| by.key.parse()).transpose()?;
+        let format = self.content_type.as_deref().map_or(Some(Format::Plain), Format::named);
+        let format = format.ok_or(LineError::Field("`content_type` must be text/plain or text/markdown"))?;
+        let is_markdown = (format == Format::Markdown).then_some(true);
         let op = match self.event {
             Event::Person { registered } => Operation::register(registered),
             Event::Post {
@@ -397,12 +414,15 @@ impl Line {
                     poll,
                     quote: quote.as_deref().map(parse_post).transpose()?,
                     quote_policy,
+                    is_markdown,
+                    members_only: self.members_only.filter(|is_set| *is_set),
                     ..NewPost::new(text)
                 }))
             }
             Event::Edit { post, text, presentation, attachments, poll } => {
                 let change = build!(Change {
                     text: Some(text),
+                    is_markdown,
                     presentation,
                     attachments: parse_attachments(attachments)?,
                     poll,
@@ -430,7 +450,11 @@ impl Line {
                 Operation::set(setting, key, value.try_into()?)
             }
         };
-        let version = if matches!(op, Operation::Post(NewPost { created: Some(_), .. })) { VERSION_4 } else { self.v };
+        let version = if matches!(op, Operation::Post(NewPost { created: Some(_), .. })) {
+            self.v.max(VERSION_4)
+        } else {
+            self.v
+        };
         Ok(Request { key, id: self.id, op, dated: None, version })
     }
 }
@@ -446,7 +470,21 @@ fn is_version_4(payload: &Payload) -> bool {
     since >= limits::VERSION_7
 }
 
+fn is_markdown(payload: &Payload) -> bool {
+    matches!(payload, Payload::Post(post) if post.extension.markup.is_some())
+        || matches!(payload, Payload::Revision(revision) if revision.change.markup.is_some())
+}
+
 impl Event {
+    /// Whether an account or a record needs line version 5.
+    fn is_version_5(&self) -> bool {
+        match self {
+            Self::Person { registered } => registered.as_str().len() > limits::SHORT_NAME_CHARS_MAX,
+            Self::Set { setting, .. } => setting.since() >= limits::VERSION_17,
+            Self::Post { .. } | Self::Edit { .. } | Self::Delete { .. } => false,
+        }
+    }
+
     /// The event for a record. `about` is the name of its subject.
     fn of_record(Record { collection, key, value, .. }: &Record, about: &str) -> Self {
         let mut person = None;
@@ -510,7 +548,8 @@ mod tests {
             (2, r#","visibility":"direct","recipients":["bob"]"#, "an account id must be"),
             (3, "", "needs `visibility`"),
             (3, r#","visibility":"public","attachments":[{"cbor":"00"}]"#, "an attachment is invalid"),
-            (5, r#","visibility":"direct""#, "unsupported format version 5"),
+            (5, r#","visibility":"public","content_type":"text/html""#, "`content_type` must be"),
+            (6, r#","visibility":"direct""#, "unsupported format version 6"),
         ] {
             assert!(imported(version, fields).unwrap_err().contains(error), "{fields}");
         }

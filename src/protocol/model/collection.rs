@@ -401,6 +401,14 @@ collections! {
         /// The hashes of the URLs of those videos of a remote post that are animations.
         Loops = 188,
     }
+    since gaggle_base::capability::NARROW_AUDIENCES => {
+        /// Which of the owner's posts anonymous clients see, unless they see all public and unlisted ones.
+        WebVisibility = 189,
+        /// While it is on, search engines are asked to leave the owner's pages out.
+        NoIndex = 190,
+        /// An account that cannot log in or act, while its posts stay.
+        Disabled = 191,
+    }
 }
 
 impl Serialize for Collection {

@@ -30,6 +30,9 @@ pub struct FederationSite {
     /// The RSA key with which all its accounts sign, as PKCS #8.
     #[cbor(n(1), with = "minicbor::bytes")]
     pub key: Vec<u8>,
+    /// The domain in its handles, if that is not the host of its URL. Since cluster version 17.
+    #[n(2)]
+    pub handle_domain: Option<String>,
 }
 
 /// The URI of a local account. It has no name, which a merge could change.

@@ -16,7 +16,7 @@ pub use super::operator_record::OperatorRecord;
 use super::posts::post::PostId;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
-use crate::model::media::attachment::has_loop;
+use crate::model::media::attachment;
 use gaggle_base::convert::join;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -194,7 +194,7 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if has_loop(&self.attachment()) {
+        if self.needs_version_17() {
             return limits::VERSION_17;
         }
         if self.is_large() {
@@ -212,6 +212,21 @@ impl Record {
             return limits::VERSION_6;
         }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.since() }
+    }
+
+    /// Whether a process before version 17 rejects its value. Admission holds profile texts to that version's limits.
+    fn needs_version_17(&self) -> bool {
+        match (&self.value, self.collection) {
+            (Value::Typed(_), Collection::ScheduledPost) => {
+                self.value.get().is_some_and(|ScheduledPost { post, media, .. }| {
+                    post.needs_version_17() || media.len() > limits::POST_ATTACHMENTS_MAX
+                })
+            }
+            (Value::Typed(_), Collection::FederationSite) => {
+                self.value.get().is_some_and(|site: super::federation::FederationSite| site.handle_domain.is_some())
+            }
+            (_, _) => attachment::need_version_17(self.attachment().as_slice()),
+        }
     }
 
     /// Whether a process before version 16 rejects its value for its size.

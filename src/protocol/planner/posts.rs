@@ -157,7 +157,7 @@ fn attachments(
     media: &[MediaChoice],
     current: &[Attachment],
 ) -> Result<Vec<Attachment>, Refusal> {
-    let max = limits::POST_ATTACHMENTS_MAX;
+    let max = limits::WIDE_ATTACHMENTS_MAX;
     if media.len() > max {
         return Err(bad_request(format!("a post can have at most {max} attachments")));
     }
@@ -194,7 +194,7 @@ pub(super) fn end_used_uploads(facts: &mut dyn Facts, plan: &mut Plan) -> Result
             Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
         };
         // Admission rejects a post with more.
-        used.extend(ids(&attachments.unwrap_or_default()).into_iter().take(limits::POST_ATTACHMENTS_MAX));
+        used.extend(ids(&attachments.unwrap_or_default()).into_iter().take(limits::WIDE_ATTACHMENTS_MAX));
     }
     end_uploads(plan, used, Condition::UnlessDone);
     Ok(())

@@ -238,6 +238,7 @@ impl RequestBody {
         let bytes = gaggle_base::convert::encode(self).len();
         bytes <= limits::CLIENT_BODY_BYTES_MAX
             || (bytes <= limits::LARGE_BODY_BYTES_MAX && version >= capability::LONG_TEXTS && self.write_id().is_some())
+            || (bytes <= limits::WIDE_BODY_BYTES_MAX && version >= capability::WIDE_LIMITS && self.write_id().is_some())
             || (bytes <= limits::LONG_BODY_BYTES_MAX && origins() > limits::TOKEN_ORIGINS_MAX)
     }
 

@@ -1,34 +1,35 @@
-//! Fits responses to clients of the wire versions 4 to 15. They skip unknown fields of a response, but cannot decode an unknown
+//! Fits responses to clients of the wire versions 4 to 16. They skip unknown fields of a response, but cannot decode an unknown
 //! kind of notification, collection or field of an entry, and would reconnect without end. Of a long post they get the
-//! marked start, and cannot edit it.
+//! marked start, and cannot edit it. They take a post for members only for a followers-only one.
 
 use super::client::RequestBody;
 use super::client::{FeedFrame, Response, ServerFrame};
+use crate::model::media::attachment::Attachment;
 use crate::model::payload::Payload;
 use crate::model::posts::post::Presentation;
-use crate::model::posts::post::{Change, Post, Revision};
+use crate::model::posts::post::{Audience, Change, Post, Revision, Visibility};
 use crate::model::record::Value;
 use crate::model::requests::command::Action;
 use crate::model::requests::export::ExportItem;
 use crate::model::requests::operation::Operation;
 use crate::model::requests::response::PostView;
 use crate::model::requests::response::{Notification, NotificationKind, QueryResponse, StreamEvent};
-use crate::model::text::start_of_long;
+use crate::model::text::{Syntax, start_of_long};
 use gaggle_base::capability::LONG_TEXTS;
 use gaggle_base::id::PostText;
-use gaggle_base::limits::{VERSION_6, VERSION_7, VERSION_10, VERSION_13, VERSION_14};
+use gaggle_base::limits::{SHORT_NAME_CHARS_MAX, VERSION_6, VERSION_7, VERSION_10, VERSION_13, VERSION_14, VERSION_17};
 
 impl ServerFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < LONG_TEXTS
+        if version < VERSION_17
             && let Self::Response { result: Ok(response), .. } = &mut self
         {
             if let Response::Queried(response) = response {
-                keep_starts(response);
+                fit_texts(response, version);
             } else if let Response::Performed(_, outcome) = response {
-                outcome.rendered.iter_mut().for_each(keep_starts);
+                outcome.rendered.iter_mut().for_each(|response| fit_texts(response, version));
             }
         }
         if let Self::Response { result: Ok(Response::Queried(response)), .. } = &mut self {
@@ -53,16 +54,16 @@ impl FeedFrame {
     /// The frame without what a client of this wire version cannot decode.
     #[doc(hidden)]
     pub fn for_version(mut self, version: u16) -> Self {
-        if version < LONG_TEXTS
+        if version < VERSION_17
             && let Self::Events { events, .. } = &mut self
         {
             events.retain_mut(|event| match event {
                 StreamEvent::Post(post) | StreamEvent::Edited(post) => {
-                    post.keep_start();
+                    fit_post(post, version);
                     true
                 }
                 StreamEvent::Notification { notification, .. } => {
-                    notification.post.iter_mut().for_each(PostView::keep_start);
+                    notification.post.iter_mut().for_each(|post| fit_post(post, version));
                     fit_notification(notification, version)
                 }
                 StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => true,
@@ -98,21 +99,90 @@ impl RequestBody {
     }
 }
 
-/// Replaces each long text in a response with its marked start.
-#[expect(clippy::wildcard_enum_match_arm, reason = "the others have no texts of posts")]
-fn keep_starts(response: &mut QueryResponse) {
-    match response {
-        QueryResponse::Posts { posts, .. } => posts.iter_mut().for_each(PostView::keep_start),
-        QueryResponse::Notifications { found, .. } => {
-            found.iter_mut().flat_map(|one| &mut one.post).for_each(PostView::keep_start);
+impl PostView {
+    /// Turns a post in Markdown into a plain one, whose text has the URLs of its links.
+    pub(crate) fn without_markup(&mut self) {
+        if self.is_markdown() {
+            self.text = self.written().with_urls();
+            self.details.markup = None;
         }
-        QueryResponse::Conversations { found, .. } => found.iter_mut().for_each(|one| one.last.keep_start()),
-        QueryResponse::Value(Value::Text(text)) => keep_start(text, None),
+    }
+}
+
+/// The audience under which an older client gets a post for members only. Its readers are among the members.
+fn followers() -> Audience {
+    Audience { visibility: Visibility::Private, ..Audience::NOBODY }
+}
+
+fn fit_post(post: &mut PostView, version: u16) {
+    post.without_markup();
+    if post.details.members_only.is_some() {
+        post.details.audience = Some(followers());
+    }
+    if let Some(quoted) = post.details.quote.as_mut().and_then(|quote| quote.post.as_mut()) {
+        fit_post(quoted, version);
+    }
+    if version < LONG_TEXTS {
+        post.keep_start();
+    }
+}
+
+/// Removes from an exported entry what version 17 has added. A post in Markdown keeps its source as its text.
+fn without_version_17(payload: &mut Payload) {
+    let fit_fields = |syntax: &mut Option<Syntax>, attachments: &mut Option<Vec<Attachment>>| {
+        *syntax = syntax.map(|syntax| syntax.min(Syntax::SecondWithHyphens));
+        attachments.iter_mut().flatten().for_each(|attachment| attachment.is_loop = None);
+    };
+    match payload {
+        Payload::Post(post) => {
+            post.text = post.source().clone();
+            post.extension.markup = None;
+            fit_fields(&mut post.extension.syntax, &mut post.extension.attachments);
+            if post.extension.members_only.take().is_some() {
+                post.extension.audience = Some(followers());
+            }
+        }
+        Payload::Revision(Revision { change, .. }) => {
+            change.text = change.markup.take().map(|markup| markup.source).or(change.text.take());
+            change.members_only = None;
+            fit_fields(&mut change.syntax, &mut change.attachments);
+        }
+        Payload::Register(register) => {
+            let name = register.name.as_str();
+            if let Some(Ok(short)) = name.get(..SHORT_NAME_CHARS_MAX).map(str::parse) {
+                register.name = short;
+            }
+        }
+        Payload::Record(record) => {
+            if let Some(attachment) = record.attachment().filter(|attachment| attachment.is_loop.is_some()) {
+                record.value = Value::of(&Attachment { is_loop: None, ..attachment });
+            }
+        }
+        Payload::Trim(_) => {}
+    }
+}
+
+/// Fits each post in a response, and replaces any other long text with its marked start.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the others have no texts of posts")]
+fn fit_texts(response: &mut QueryResponse, version: u16) {
+    match response {
+        QueryResponse::Posts { posts, .. } => posts.iter_mut().for_each(|post| fit_post(post, version)),
+        QueryResponse::Notifications { found, .. } => {
+            found.iter_mut().flat_map(|one| &mut one.post).for_each(|post| fit_post(post, version));
+        }
+        QueryResponse::Conversations { found, .. } => found.iter_mut().for_each(|one| fit_post(&mut one.last, version)),
+        QueryResponse::Value(Value::Text(text)) if version < LONG_TEXTS => keep_start(text, None),
         QueryResponse::Exported { items, .. } => {
+            items.retain(|item| item.is_private_boost.is_none());
             for item in items {
+                if matches!(&item.payload, Payload::Post(post) if post.extension.members_only.is_some()) {
+                    item.restricted = Some(Visibility::Private);
+                }
+                without_version_17(&mut item.payload);
                 if let Payload::Post(Post { text, presentation, .. })
                 | Payload::Revision(Revision { change: Change { text: Some(text), presentation, .. }, .. }) =
                     &mut item.payload
+                    && version < LONG_TEXTS
                 {
                     keep_start(text, presentation.as_deref());
                 }
@@ -164,7 +234,11 @@ fn fit_payload(mut payload: Payload, version: u16) -> Option<Payload> {
             }
         }
         // A client does not look into a typed value, so its size is no reason to leave it out.
-        Payload::Record(record) if record.is_large() && record.collection.since().max(VERSION_7) <= version => {
+        Payload::Record(record)
+            if record.is_large()
+                && record.since() < VERSION_17
+                && record.collection.since().max(VERSION_7) <= version =>
+        {
             if let Value::Text(text) = &mut record.value
                 && version < LONG_TEXTS
             {
@@ -183,6 +257,46 @@ mod tests {
     use crate::order::Timestamp;
     use gaggle_base::id::VersionVector;
     use gaggle_base::time::Hlc;
+
+    #[test]
+    fn a_released_client_takes_a_post_for_members_for_a_followers_only_one() {
+        let (text, markup) = crate::model::text::Markup::render(&"[a](https://b.example/)".parse().unwrap());
+        let mut post = PostView {
+            id: "a".parse().unwrap(),
+            author: "ann".to_owned(),
+            timestamp: Timestamp::first_of(Hlc(1)).unwrap(),
+            seq: gaggle_base::id::Seq(1),
+            text: text.into(),
+            cursor: VersionVector::new(),
+            details: Default::default(),
+        };
+        post.details.markup = markup;
+        post.details.members_only = Some(true);
+        assert_eq!(post.clone().into_v1(), None);
+
+        fit_post(&mut post, LONG_TEXTS);
+        assert_eq!((post.text.as_str(), post.visibility()), ("a <https://b.example/>", Visibility::Private));
+    }
+
+    #[test]
+    fn a_released_client_exports_an_animation_and_a_post_for_members_in_markdown() {
+        use crate::model::media::files::{MediaFiles, MediaId};
+        let files = MediaFiles::from_parts(MediaId::new([1; 16]), None, None);
+        let (text, markup) = crate::model::text::Markup::render(&"**a**".parse().unwrap());
+        let attachments = Some(vec![Attachment { is_loop: Some(true), ..Attachment::new(files) }]);
+        let extension = crate::model::posts::post::PostExtension {
+            attachments,
+            markup,
+            members_only: Some(true),
+            ..Default::default()
+        };
+        let mut payload = Payload::Post(Post::from_parts(text, extension));
+
+        without_version_17(&mut payload);
+        let Payload::Post(post) = payload else { panic!("not a post") };
+        assert!(post.extension.since() < VERSION_17);
+        assert_eq!((post.text.as_str(), post.visibility()), ("**a**", Visibility::Private));
+    }
 
     #[test]
     fn a_released_client_exports_a_long_document() {

@@ -4,8 +4,8 @@ use serde::Deserialize;
 
 use crate::admin::listing::find_account;
 use crate::common::paging::PageParams;
-use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{build, capability};
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountOrigin, Selection};
 use gaggle_client::v2::{Role, Stored, TimeRange, reads};
@@ -80,10 +80,13 @@ impl Filter {
     }
 
     /// Whether it asks for a state that no account has.
-    pub(super) fn is_empty(&self) -> bool {
-        self.has(Status::Sensitized, self.sensitized)
-            || self.has(Status::Disabled, self.disabled)
-            || (self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended))
+    pub(super) async fn is_empty(&self, staff: &Staff) -> ApiResult<bool> {
+        if self.has(Status::Disabled, self.disabled) && !staff.operator().supports(capability::NARROW_AUDIENCES).await?
+        {
+            return Ok(true);
+        }
+        let is_contradictory = self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended);
+        Ok(is_contradictory || self.has(Status::Sensitized, self.sensitized))
     }
 
     pub(super) fn selection(&self, staff: &Staff) -> ApiResult<Selection> {
@@ -101,6 +104,7 @@ impl Filter {
             filter: build!(AccountFilter {
                 is_suspended: (is_suspended || self.has(Status::Active, self.active)).then_some(is_suspended),
                 is_silenced: self.has(Status::Silenced, self.silenced).then_some(true),
+                is_disabled: self.has(Status::Disabled, self.disabled).then_some(true),
                 roles,
                 name: self.username.as_deref().map(|name| shorten(name.trim().trim_start_matches('@'))),
                 display_name: self.display_name.as_deref().map(shorten),

@@ -29,8 +29,7 @@ pub(super) fn routes() -> ApiRoutes {
         .get("/api/v1/admin/accounts", Scope("admin:read:accounts"), list_v1)
         .get("/api/v2/admin/accounts", Scope("admin:read:accounts"), list)
         .get("/api/v1/admin/accounts/{id}", Scope("admin:read:accounts"), show)
-        // No account is ever in the states that these end.
-        .post("/api/v1/admin/accounts/{id}/enable", Scope("admin:write:accounts"), show)
+        // No account is ever in the state that this ends.
         .post("/api/v1/admin/accounts/{id}/unsensitive", Scope("admin:write:accounts"), show)
 }
 
@@ -43,7 +42,7 @@ async fn list(
     uri: Uri,
     Params((params, filter)): Params<(PageParams, Filter)>,
 ) -> ApiResult {
-    if filter.is_empty() {
+    if filter.is_empty(&staff).await? {
         return Ok(empty_list());
     }
     // Unlike a cursor, an age ends the list, so it adds no link.

@@ -24,11 +24,12 @@ const SMTP: &str = "email.smtp";
 const PASSWORD: &str = "email.password";
 
 /// The keys that admins may read and change.
-const EVERYDAY: [&str; 19] = [
+const EVERYDAY: [&str; 21] = [
     "people.registration",
     "people.public",
     "people.confirm_email",
     "posts.max_characters",
+    "posts.max_attachments",
     "moderation.hold_waves",
     "outbound.link_previews",
     "email.from",
@@ -42,6 +43,7 @@ const EVERYDAY: [&str; 19] = [
     "media.video_megabytes",
     "media.quota_megabytes",
     "federation.allow_list",
+    "federation.signed_fetches",
     "federation.reject_words",
     "federation.post_max_age",
 ];

@@ -11,7 +11,6 @@ use data_encoding::HEXLOWER;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
-use crate::common::domain;
 use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::id::UserId;
 use gaggle_base::{convert, limits};
@@ -176,7 +175,7 @@ impl DomainParams {
     fn domain(&self, staff: &Staff) -> ApiResult<String> {
         let invalid = || ApiError::invalid("The domain must be a name such as example.org, without https:// or a path");
         let domain = parse_domain(self.domain.trim()).ok_or_else(invalid)?;
-        if domain::is_own(&staff.caller.gateway, &domain) {
+        if staff.caller.gateway.is_own_domain(&domain) {
             return Err(ApiError::invalid(format!("{domain} is this site's own domain")));
         }
         Ok(domain)
@@ -290,7 +289,7 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
     let mut skipped = list.skipped.len();
     for (key, mut row) in rows {
         let before = known.get(&key).map(|known| &known.value);
-        if before.map(Kind::of) == Some(Kind::Allow) || domain::is_own(&staff.caller.gateway, &row.domain) {
+        if before.map(Kind::of) == Some(Kind::Allow) || staff.caller.gateway.is_own_domain(&row.domain) {
             skipped += 1;
             continue;
         }

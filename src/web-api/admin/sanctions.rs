@@ -1,4 +1,4 @@
-//! What staff do to accounts: warn, silence, suspend and delete them.
+//! What staff do to accounts: warn, silence, disable, suspend and delete them.
 
 use axum::extract::Path;
 use serde::Deserialize;
@@ -27,6 +27,7 @@ pub(super) fn routes() -> ApiRoutes {
         .delete("/api/v1/admin/accounts/{id}", Scope("admin:write:accounts"), delete_account)
         .post("/api/v1/admin/accounts/{id}/action", Scope("admin:write:accounts"), act)
         .with_rules(ADMIN_ACTION)
+        .post("/api/v1/admin/accounts/{id}/enable", Scope("admin:write:accounts"), enable)
         .post("/api/v1/admin/accounts/{id}/unsilence", Scope("admin:write:accounts"), unsilence)
         .post("/api/v1/admin/accounts/{id}/unsuspend", Scope("admin:write:accounts"), unsuspend)
 }
@@ -96,8 +97,9 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
             let strike = Strike::new(profile.user, Measure::Suspend, shown).mailed(mail);
             suspension(&staff, &account, strike, params.lock).await?
         }
-        Action::Sensitive | Action::Disable => {
-            return Err(ApiError::unsupported("this type of action. Use none, silence or suspend"));
+        Action::Disable => ("disable_account", vec![disabling(&staff, &profile).await?]),
+        Action::Sensitive => {
+            return Err(ApiError::unsupported("this type of action. Use none, disable, silence or suspend"));
         }
     };
     let detail = Vec::from_iter([note, reason].into_iter().filter(|text| !text.is_empty())).join(" / ");
@@ -176,6 +178,28 @@ async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<(
         staff.act_all(vec![event], rest).await?;
     }
     Ok(())
+}
+
+/// The write that bars a login. The user gets no notice, because they could not read one.
+async fn disabling(staff: &Staff, profile: &Profile) -> ApiResult<Operation> {
+    if profile.remote.is_some() {
+        return Err(ApiError::invalid("An account of another server does not log in here. Silence or suspend it"));
+    }
+    staff.check_outranks(profile)?;
+    staff.operator().require(capability::NARROW_AUDIENCES).await?;
+    Ok(set(Collection::Disabled, profile, Value::On))
+}
+
+async fn enable(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
+    let profile = &find_account(&staff, &id).await?.profile;
+    // Another host may know that the login is disabled.
+    let may_be_disabled =
+        staff.check_outranks(profile).is_ok() && staff.operator().supports(capability::NARROW_AUDIENCES).await?;
+    if profile.disabled.is_some() || may_be_disabled {
+        let event = Event::new("enable_account").account(profile.user);
+        staff.act(event, set(Collection::Disabled, profile, Value::Off)).await?;
+    }
+    respond(&staff, &find_account(&staff, &id).await?).await
 }
 
 async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::watch;
 
-use crate::common::domain;
 use gaggle_archive::{self as archive, Destination, ListKind, Options, Picture, Report, ResolveError, UploadError};
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
@@ -148,8 +147,7 @@ impl Destination for InGateway {
 
     async fn resolve(&self, address: &str) -> Option<Result<Object, ResolveError>> {
         let gateway = &self.caller.gateway;
-        if gateway.federation.is_none()
-            || Handle::parse(address).is_some_and(|one| domain::is_own(gateway, &one.domain))
+        if gateway.federation.is_none() || Handle::parse(address).is_some_and(|one| gateway.is_own_domain(&one.domain))
         {
             return None;
         }

@@ -220,7 +220,9 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let everybody = json!(PUBLIC);
     let followers = json!(format!("{actor}/followers"));
     let mentioned = items(&entity["mentions"]).map(|mention| mention["url"].clone());
-    let (to, cc): (Vec<Value>, Vec<Value>) = match post.visibility() {
+    // Whatever imports the archive would publish a post for members only.
+    let visibility = post.details.members_only.map_or(post.visibility(), |_| Visibility::Private);
+    let (to, cc): (Vec<Value>, Vec<Value>) = match visibility {
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
         Visibility::Unlisted => (vec![followers], [everybody].into_iter().chain(mentioned).collect()),
         Visibility::Private => (vec![followers], mentioned.collect()),

@@ -26,7 +26,7 @@ impl Details {
         let mut choice = MediaChoice { id, description: None, focus: None };
         if let Some(text) = &self.description.0 {
             let text = convert::plain(text.trim());
-            let max = limits::DESCRIPTION_CHARS_MAX;
+            let max = limits::WIDE_DESCRIPTION_CHARS_MAX;
             if text.chars().count() > max {
                 return Err(ApiError::invalid(format!("A description can have at most {max} characters")));
             }
@@ -68,11 +68,10 @@ pub(crate) struct AttachmentParams {
 }
 
 impl AttachmentParams {
-    /// The attachments in the requested order.
-    pub(crate) fn choices(&self) -> ApiResult<Vec<MediaChoice>> {
+    /// The attachments in the requested order, of which there may be `max`.
+    pub(crate) fn choices(&self, max: usize) -> ApiResult<Vec<MediaChoice>> {
         let ids: Vec<&String> = self.media_ids.iter().filter(|id| !id.is_empty()).collect();
-        if ids.len() > limits::POST_ATTACHMENTS_MAX {
-            let max = limits::POST_ATTACHMENTS_MAX;
+        if ids.len() > max {
             return Err(ApiError::invalid(format!("A post can have at most {max} attachments")));
         }
         let unknown = |_| ApiError::invalid(Reason::UnknownUpload.text());

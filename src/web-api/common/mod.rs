@@ -5,6 +5,7 @@ pub(crate) mod commands;
 pub(crate) mod deletion;
 pub(super) mod domain;
 pub(crate) mod expiry;
+pub(super) mod formats;
 pub(super) mod inbox;
 pub(super) mod paging;
 pub(super) mod posts;

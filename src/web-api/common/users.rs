@@ -52,6 +52,7 @@ pub(crate) fn local_name(caller: &Caller, acct: &str) -> Option<String> {
     let (name, host) = acct.split_once('@').unwrap_or((acct, ""));
     let here = caller.base.split_once("://").map_or("", |(_, host)| host);
     let is_here = host.is_empty()
+        || caller.gateway.is_own_domain(host)
         || [here, here.split(':').next().unwrap_or(here)].iter().any(|own| own.eq_ignore_ascii_case(host));
     (is_here && !name.is_empty()).then(|| name.to_owned())
 }

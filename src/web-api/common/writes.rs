@@ -27,9 +27,12 @@ pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str
 pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
     let value = match text.trim() {
         "" => Value::Off,
-        _ if collection == Collection::About => {
-            Value::Text(TextLimit::of_site(None).compose(text, "", 0).map_err(ApiError::invalid)?.0)
-        }
+        _ if collection == Collection::About => Value::Text(
+            TextLimit::of_site(Some(gaggle_base::limits::WIDE_ABOUT_CHARS_MAX))
+                .compose(text, "", 0)
+                .map_err(ApiError::invalid)?
+                .0,
+        ),
         _ => Value::Text(PostText::stored(text.to_owned()).map_err(ApiError::invalid)?),
     };
     Ok(Operation::set_own(collection, value))

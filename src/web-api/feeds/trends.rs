@@ -8,7 +8,7 @@ use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_unlisted, statuses_response, timeline_response};
 use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
-use gaggle_client::v2::{Activity, LinkPreview, PostView, Timeline, Trend, first_link, reads};
+use gaggle_client::v2::{Activity, LinkPreview, PostView, Timeline, Trend, reads};
 use gaggle_web::entities::{dates, preview, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -109,7 +109,7 @@ async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Param
             .ok();
     page.since_id.0 = page.since_id.0.max(oldest);
     page.min_id.0 = page.min_id.0.and(page.min_id.0.max(oldest));
-    let is_wanted = |post: &PostView| !is_unlisted(post) && first_link(&post.parts()) == Some(link.url.as_str());
+    let is_wanted = |post: &PostView| !is_unlisted(post) && post.written().first_link() == Some(link.url.as_str());
     timeline_response(&caller, &uri, &page, &[Timeline::Public], is_wanted).await
 }
 

@@ -90,12 +90,13 @@ struct BoostParams {
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     caller.check_read_scope(&post)?;
-    // A boost has the audience of its post, so it cannot honour a request for a smaller one.
-    if params.visibility.is_some_and(|wanted| wanted.is_restricted() && wanted > post.visibility()) {
-        return Err(ApiError::unsupported("boosts with a smaller audience than their post"));
+    match params.visibility.filter(|wanted| wanted.is_restricted() && *wanted > post.visibility()) {
+        Some(Visibility::Private) => caller.client.require(gaggle_base::capability::NARROW_AUDIENCES).await?,
+        Some(_) => return Err(ApiError::unsupported("direct boosts")),
+        None => {}
     }
     let on = Operation::set_post(Collection::Boost, post.post_id(), Value::On);
-    // The visibility comes first, so that no host shows an unlisted boost as public. A repeat keeps that of the first boost.
+    // The visibility comes first, so that no host shows another boost as public. A repeat keeps that of the first boost.
     let is_repeat = post.details.marks.contains(&Collection::Boost);
     let mut ops = vec![on];
     if !post.visibility().is_restricted() {
@@ -121,7 +122,7 @@ async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Param
     }
 }
 
-/// The write that makes a boost of a post public or unlisted, if that differs from the post.
+/// The write that gives a boost of a post its visibility, if that differs from the post.
 fn boost_visibility(post: &PostView, wanted: Option<Visibility>) -> ApiResult<Operation> {
     let value = match wanted.filter(|wanted| *wanted != post.visibility()) {
         Some(wanted) => Value::Text(wanted.name().parse().map_err(ApiError::internal)?),

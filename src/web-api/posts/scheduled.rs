@@ -9,6 +9,7 @@ use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::PageOf;
+use gaggle_client::text::Format;
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Timeline, Value, key_of, reads};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_web::entities::account::default_visibility;
@@ -107,6 +108,8 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
             "quote_approval_policy": post.quote_policy,
             "language": options.language,
             "local_only": post.local_only,
+            "members_only": post.members_only,
+            "content_type": Format::of(post.is_markdown).media_type(),
             "application_id": 0,
             "scheduled_at": null,
             "idempotency": null,

@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 
 use crate::common::attachments::AttachmentParams;
 use crate::common::commands::{perform, perform_as, post_ref, returned_post};
+use crate::common::formats;
 use crate::common::posts::{find, lookup, status_response, statuses_response};
 use crate::posts::polls::PollParams;
 use crate::posts::quotes::QuoteParams;
@@ -18,9 +19,8 @@ use crate::posts::scheduled::{self, ScheduleParams};
 use gaggle_base::build;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::id::{PostText, RequestId};
-use gaggle_base::{convert, limits};
-use gaggle_client::text::{Syntax, remote_mentions};
-use gaggle_client::text::{TextLimit, shorten_local_mentions};
+use gaggle_base::{capability, convert, limits};
+use gaggle_client::text::{Format, Syntax, TextLimit, Written, remote_mentions};
 use gaggle_client::v2::Defaults;
 use gaggle_client::v2::{
     Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
@@ -55,6 +55,7 @@ pub(crate) fn routes() -> ApiRoutes {
         .delete("/api/v1/statuses/{id}", Scope("write:statuses"), destroy)
         .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
         .get("/api/v1/statuses/{id}/source", Scope("read:statuses"), source)
+        .post("/api/gaggle/statuses/preview", Scope("write:statuses"), preview)
 }
 
 async fn read(caller: Caller, Path(id): Path<String>) -> ApiResult {
@@ -77,11 +78,28 @@ async fn read_several(caller: Caller, Params(Ids { id }): Params<Ids>) -> ApiRes
     statuses_response(&caller, &posts).await
 }
 
-/// The plain text of a post, for editing.
+/// The text of a post as it was written, for editing.
 async fn source(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
     let id = if post.details.boosted_by.is_some() { post.timestamp.hlc } else { post.details.created };
-    json(&json!({"id": ids::of_timestamp(id), "text": post.text, "spoiler_text": post.warning().unwrap_or_default()}))
+    json(&json!({
+        "id": ids::of_timestamp(id),
+        "text": post.source(),
+        "spoiler_text": post.warning().unwrap_or_default(),
+        "content_type": post.format().media_type(),
+    }))
+}
+
+/// Renders a text as a post would show it, and stores nothing.
+async fn preview(User(caller): User, Params(params): Params<StatusParams>) -> ApiResult {
+    let format = params.content_type.as_deref().and_then(Format::named).unwrap_or_default();
+    let (source, _) = params.text(&caller, format, params.limit(&caller).await, 1)?;
+    let (text, markup) = format.render(&source);
+    let written = Written { text: text.as_str(), syntax: Syntax::Second, markup: markup.as_deref() };
+
+    let accounts =
+        caller.accounts(mentioned_names(written).into_iter().take(limits::POST_TOPICS_MAX).collect()).await?;
+    json(&status::draft(written, &accounts, &*caller.gateway.site().await, &caller.base))
 }
 
 /// Every version of a post, oldest first.
@@ -100,6 +118,7 @@ type AllParams = (StatusParams, AttachmentParams, PollParams, QuoteParams);
 #[serde(default)]
 struct StatusParams {
     status: Option<String>,
+    content_type: Option<String>,
     spoiler_text: Option<String>,
     sensitive: Option<bool>,
     language: Option<String>,
@@ -109,6 +128,8 @@ struct StatusParams {
     local_only: Option<bool>,
     /// GoToSocial's older spelling of the opposite.
     federated: Option<bool>,
+    /// Whether only the site's accounts may read it. An edit cannot change that.
+    members_only: Option<bool>,
     /// The ids of the accounts that the app has shown to its user as the recipients.
     #[serde(deserialize_with = "gaggle_web::params::present")]
     allowed_mentions: Option<Vec<String>>,
@@ -117,7 +138,7 @@ struct StatusParams {
 impl StatusParams {
     /// Whether a new post stays on the site.
     fn stays(&self) -> Option<bool> {
-        self.local_only.or(self.federated.map(|leaves| !leaves))
+        self.members_only.filter(|is_set| *is_set).or(self.local_only).or(self.federated.map(|leaves| !leaves))
     }
 
     /// The post's presentation, with the defaults for whatever the app did not send.
@@ -140,9 +161,13 @@ impl StatusParams {
     }
 
     /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
-    fn edited_visibility(&self, before: Visibility) -> ApiResult<Visibility> {
+    fn edited_visibility(&self, post: &PostView) -> ApiResult<Visibility> {
+        let before = post.visibility();
         let after = self.visibility.unwrap_or(before);
-        if after != before && after.max(before).is_restricted() {
+        let is_for_members = post.details.members_only.is_some();
+        let changes_readers =
+            !before.is_restricted() && self.members_only.is_some_and(|wanted| wanted != is_for_members);
+        if changes_readers || (after != before && after.max(before).is_restricted()) {
             return Err(ApiError::invalid("An edit cannot change who can see a post. Delete it and post it again"));
         }
         Ok(after)
@@ -155,12 +180,18 @@ impl StatusParams {
     }
 
     /// The validated text and content warning.
-    fn text(&self, caller: &Caller, limit: TextLimit, attachments: usize) -> ApiResult<(PostText, Option<PostText>)> {
+    fn text(
+        &self,
+        caller: &Caller,
+        format: Format,
+        limit: TextLimit,
+        attachments: usize,
+    ) -> ApiResult<(PostText, Option<PostText>)> {
         let [text, warning] =
             [&self.status, &self.spoiler_text].map(|text| convert::plain(text.as_deref().unwrap_or_default()));
         // Shortening a much longer text would only waste time.
-        let is_local = |host: &str| caller.gateway.base_of_host(host).is_some();
-        let text = if text.len() <= 2 * limit.bytes { shorten_local_mentions(&text, is_local) } else { text };
+        let is_local = |host: &str| caller.gateway.is_own_domain(host);
+        let text = if text.len() <= 2 * limit.bytes { format.shorten_local_mentions(&text, is_local) } else { text };
         limit.compose(&text, &warning, attachments).map_err(ApiError::invalid)
     }
 }
@@ -178,13 +209,14 @@ fn request_id(client: &Client, headers: &HeaderMap) -> RequestId {
 async fn find_mentioned(
     caller: &Caller,
     text: PostText,
+    format: Format,
     visibility: Visibility,
     local_only: Option<bool>,
 ) -> ApiResult<PostText> {
     if caller.gateway.federation.is_none() || local_only == Some(true) {
         return Ok(text);
     }
-    let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str())).await;
+    let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str(), format)).await;
     match mentions.unknown {
         Some(handle) if visibility.is_restricted() => Err(ApiError::unprocessable(format!(
             "The account {handle} was not found, so it would not get this post. Check the name, or try again later"
@@ -193,18 +225,25 @@ async fn find_mentioned(
     }
 }
 
+/// The names and handles that a text may mention under any of the rules.
+fn mentioned_names(written: Written<'_>) -> BTreeSet<String> {
+    let local =
+        [Syntax::Second, Syntax::LongNames].into_iter().flat_map(|syntax| written.with_syntax(syntax).mentions());
+    let remote = written.handles().map(|handle| folded_handle(handle.trim_start_matches('@')));
+    local.map(str::to_lowercase).chain(remote).collect()
+}
+
 /// The response that rejects a post for somebody who is not allowed. A reply without a visibility also goes to the
 /// participants of its restricted parent.
 async fn check_mentions(
     caller: &Caller,
-    text: &PostText,
+    source: &PostText,
+    format: Format,
     parent: Option<&PostRef>,
     allowed: &[String],
 ) -> ApiResult<Option<Response>> {
-    let text = text.as_str();
-    let local = [Syntax::Second, Syntax::SecondWithHyphens].into_iter().flat_map(|syntax| syntax.mentions(text));
-    let remote = remote_mentions(text).into_iter().map(|range| folded_handle(text[range].trim_start_matches('@')));
-    let mut names = BTreeSet::from_iter(local.map(str::to_owned).chain(remote));
+    let (text, markup) = format.render(source);
+    let mut names = mentioned_names(Written { text: text.as_str(), syntax: Syntax::Second, markup: markup.as_deref() });
     if let Some(parent) = parent
         && let Some(parent) = lookup(&caller.client, parent).await?.filter(|parent| parent.visibility().is_restricted())
     {
@@ -228,21 +267,32 @@ async fn create(
 ) -> ApiResult {
     let later = schedule.time(&caller)?;
     let request = request_id(&caller.client, &headers);
-    let media = media.choices()?;
+    let media = media.choices(caller.gateway.attachments_max())?;
     let parent = params.in_reply_to_id.as_deref().map(post_ref).transpose()?;
     let quoted = quote.quoted()?;
-    let (mut text, warning) = params.text(&caller, params.limit(&caller).await, media.len())?;
-    if later.is_some() || !remote_mentions(text.as_str()).is_empty() {
+    let is_markdown = formats::flag(&caller, params.content_type.as_deref()).await?;
+    let members_only = params.members_only.filter(|is_set| *is_set);
+    if members_only.is_some() {
+        caller.client.require(capability::NARROW_AUDIENCES).await?;
+    }
+
+    // Where a text has mentions depends on its format, which may be the user's default.
+    let has_handles = params.status.as_ref().is_some_and(|text| !remote_mentions(text).is_empty());
+    if later.is_some() || has_handles || params.allowed_mentions.is_some() {
         caller = caller.with_profile().await?;
+    }
+    let format = Format::of(is_markdown.or_else(|| Preferences::of(caller.me().ok()?).markdown));
+    let (mut text, warning) = params.text(&caller, format, params.limit(&caller).await, media.len())?;
+    if later.is_some() || has_handles {
         let visibility = params.visibility.unwrap_or(default_visibility(caller.me()?));
-        text = find_mentioned(&caller, text, visibility, params.stays()).await?;
+        text = find_mentioned(&caller, text, format, visibility, params.stays()).await?;
     } else if params.stays() != Some(true) {
         // Until a site that has just turned federation on is ready, its posts would stay here.
         Site::when_ready(&caller.gateway).await;
     }
     if let Some(allowed) = &params.allowed_mentions {
         let inherited = parent.as_ref().filter(|_| params.visibility.is_none());
-        if let Some(rejection) = Box::pin(check_mentions(&caller, &text, inherited, allowed)).await? {
+        if let Some(rejection) = Box::pin(check_mentions(&caller, &text, format, inherited, allowed)).await? {
             return Ok(rejection);
         }
     }
@@ -254,6 +304,8 @@ async fn create(
         visibility: params.visibility,
         poll: poll.for_new()?,
         quote_policy: quote.quote_approval_policy,
+        is_markdown,
+        members_only,
         ..NewPost::new(text)
     });
     // The profile is missing only in a cluster whose primaries apply the preferences.
@@ -285,11 +337,13 @@ async fn edit(
 ) -> ApiResult {
     let shown = find(&caller.client, &id).await?;
     let post = shown.post_id();
-    let visibility = params.edited_visibility(shown.visibility())?;
+    let visibility = params.edited_visibility(&shown)?;
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
-    let media = media.choices()?;
-    let limit = params.limit(&caller).await.for_edit_of(&shown.text, shown.warning().unwrap_or_default());
-    let (text, warning) = params.text(&caller, limit, media.len())?;
+    let media = media.choices(caller.gateway.attachments_max().max(shown.attachments().len()))?;
+    let is_markdown = formats::flag(&caller, params.content_type.as_deref()).await?;
+    let format = Format::of(is_markdown.or(Some(shown.is_markdown())));
+    let limit = params.limit(&caller).await.for_edit_of(shown.source(), shown.warning().unwrap_or_default());
+    let (text, warning) = params.text(&caller, format, limit, media.len())?;
     let before = shown.details.presentation.as_deref().cloned().unwrap_or_default();
     // Apps remove a content warning by omitting it.
     let before = Presentation { sensitive: false, ..before };
@@ -298,11 +352,11 @@ async fn edit(
     let is_shared =
         params.local_only == Some(false) && shown.details.federated.is_none() && caller.gateway.federation.is_some();
     let stays = !is_shared && shown.details.federated.is_none();
-    let text = find_mentioned(&caller, text, Visibility::Public, Some(stays)).await?;
+    let text = find_mentioned(&caller, text, format, Visibility::Public, Some(stays)).await?;
     let federated = is_shared.then(Box::default);
     let revision = Revision::from_parts(
         post,
-        build!(Change { text: Some(text), presentation, poll, federated, ..Change::default() }),
+        build!(Change { text: Some(text), is_markdown, presentation, poll, federated, ..Change::default() }),
     );
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
@@ -337,7 +391,8 @@ async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Par
     let status = status::status(&post, &accounts, &caller.base).ok_or_else(ApiError::not_found)?;
     let mut status = serde_json::to_value(status).map_err(ApiError::internal)?;
     if let Json::Object(status) = &mut status {
-        status.insert("text".to_owned(), post.text.into());
+        status.insert("text".to_owned(), post.source().into());
+        status.insert("content_type".to_owned(), post.format().media_type().into());
     }
     json(&status)
 }

@@ -4,6 +4,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use serde::Deserialize;
 
+use crate::common::formats;
 use crate::common::writes::text_op;
 use crate::users::profile_extras::ExtraParams;
 use gaggle_base::convert;
@@ -135,6 +136,7 @@ struct SourceParams {
     quote_policy: Option<QuotePolicy>,
     sensitive: Option<bool>,
     language: Option<String>,
+    status_content_type: Option<String>,
 }
 
 async fn read_editable(User(caller): User) -> ApiResult {
@@ -163,7 +165,8 @@ async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
     let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
     let more_fields = fields.as_mut().map(Preferences::split_off_fields);
     let extra_ops = extra.writes(caller, more_fields).await?;
-    let preferences = vec![preferences(&params, fields.as_deref())];
+    let markdown = formats::flag(caller, params.source.status_content_type.as_deref()).await?;
+    let preferences = vec![preferences(&params, fields.as_deref(), markdown)];
     let mut ops = Vec::new();
     for (Verbatim(text), collection) in
         [(&params.display_name, Collection::DisplayName), (&params.note, Collection::About)]
@@ -205,13 +208,14 @@ async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>
 }
 
 /// The preferences that an update replaces, as JSON.
-fn preferences(params: &UpdateParams, fields: Option<&[(String, String)]>) -> String {
+fn preferences(params: &UpdateParams, fields: Option<&[(String, String)]>, markdown: Option<bool>) -> String {
     let patch = serde_json::json!({
         "bot": params.bot,
         "discoverable": params.discoverable,
         "quote_policy": params.source.quote_policy,
         "sensitive": params.source.sensitive,
         "language": params.source.language,
+        "markdown": markdown,
         "fields": fields,
     });
     patch.to_string()

@@ -4,7 +4,6 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::auth::access::confirm_password;
-use crate::common::domain;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::federation_model::{Object, account_uri};
 use gaggle_client::v2::remote::Migration;
@@ -56,7 +55,7 @@ async fn show(User(caller): User) -> ApiResult {
 
 /// Resolves a handle or URL to an account's id and URI. The caller's own account is rejected.
 async fn find(caller: &Caller, site: &Site, text: &str) -> ApiResult<(UserId, String)> {
-    let found = match Handle::parse(text).filter(|handle| domain::is_own(&caller.gateway, &handle.domain)) {
+    let found = match Handle::parse(text).filter(|handle| caller.gateway.is_own_domain(&handle.domain)) {
         Some(handle) => {
             caller.client.profile(Some(handle.username)).await.map(|one| Some(one.user)).map_err(ApiError::from)
         }

@@ -1,10 +1,12 @@
-//! The profile settings that need cluster version 9: opt-outs, picture descriptions, attribution and further fields.
+//! The profile settings that need cluster version 9 or later: opt-outs, picture descriptions, attribution and further fields.
 
 use serde::Deserialize;
 
+use gaggle_base::capability::NARROW_AUDIENCES;
 use gaggle_base::convert;
 use gaggle_base::limits::{self, DESCRIPTION_CHARS_MAX};
 use gaggle_client::text::graphemes;
+use gaggle_client::v2::WebVisibility;
 use gaggle_client::v2::{Collection, Operation, ProfileExtras, Value};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Verbatim;
@@ -17,6 +19,8 @@ const DOMAINS_MAX: usize = 100;
 pub(crate) struct ExtraParams {
     indexable: Option<bool>,
     hide_collections: Option<bool>,
+    noindex: Option<bool>,
+    web_visibility: Option<WebVisibility>,
     avatar_description: Verbatim,
     header_description: Verbatim,
     #[serde(deserialize_with = "gaggle_web::params::present")]
@@ -39,10 +43,18 @@ impl ExtraParams {
         for (collection, wanted, current) in [
             (Collection::SearchOptOut, self.indexable.map(|indexable| !indexable), me.search_opt_out),
             (Collection::HiddenFollows, self.hide_collections, me.hides_follows),
+            (Collection::NoIndex, self.noindex, me.noindex),
         ] {
             let changed = wanted.filter(|wanted| *wanted != current.unwrap_or_default());
             writes.extend(changed.map(|on| Operation::set_own(collection, if on { Value::On } else { Value::Off })));
         }
+        if let Some(wanted) = self.web_visibility.filter(|wanted| *wanted != me.web_visibility.unwrap_or_default()) {
+            writes.push(Operation::set_own(Collection::WebVisibility, wanted.value()));
+        }
+        if writes.iter().any(|op| matches!(op, Operation::Record(one) if one.collection.since() >= NARROW_AUDIENCES)) {
+            caller.client.require(NARROW_AUDIENCES).await?;
+        }
+
         let before = me.extras.as_deref().cloned().unwrap_or_default();
         let extras = ProfileExtras {
             avatar_description: description(&self.avatar_description, &before.avatar_description)?,

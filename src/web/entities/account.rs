@@ -16,6 +16,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::convert;
 pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
+use gaggle_client::text::Format;
 use gaggle_client::text::{Part, Syntax};
 pub use gaggle_client::v2::Preferences;
 use gaggle_client::v2::federation_model::account_uri;
@@ -244,7 +245,7 @@ fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity
         show_media_replies: true,
         show_featured: false,
         feature_approval: Approval::DENIED,
-        noindex: !preferences.discoverable,
+        noindex: profile.noindex.is_some() || !preferences.discoverable,
         emojis,
         roles: role::badges(profile.role),
         fields: fields(profile, &preferences, base),
@@ -313,6 +314,9 @@ pub fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value 
         "language": preferences.language.unwrap_or_default(),
         "quote_policy": preferences.quote_policy.unwrap_or_default(),
         "attribution_domains": Vec::from_iter(profile.extras.iter().flat_map(|extras| &extras.attribution_domains)),
+        "status_content_type": Format::of(preferences.markdown).media_type(),
+        "web_visibility": profile.web_visibility.unwrap_or_default(),
+        "noindex": profile.noindex.is_some(),
         "note": profile.about,
         "fields": fields.collect::<Vec<_>>(),
         "follow_requests_count": profile.follow_requests,

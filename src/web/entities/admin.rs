@@ -11,7 +11,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
 use gaggle_client::v2::{Calendar, Profile, SitePictures, operator_id};
 
-/// The `Admin::Account` entity. The list of accounts adds their addresses. Gaggle has no disabled accounts.
+/// The `Admin::Account` entity. The list of accounts adds their addresses.
 #[expect(clippy::fn_params_excessive_bools, reason = "it is the value of one key")]
 pub fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePictures) -> Value {
     let mut public = account::account(profile, base, site);
@@ -29,7 +29,7 @@ pub fn account(profile: &Profile, is_suspended: bool, base: &str, site: &SitePic
         "role": role::role(profile.role),
         "confirmed": true,
         "approved": true,
-        "disabled": false,
+        "disabled": profile.disabled.is_some(),
         "silenced": profile.silenced.is_some(),
         "sensitized": false,
         "suspended": is_suspended,

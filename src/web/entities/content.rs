@@ -6,7 +6,8 @@ use maud::{Render, html};
 
 use gaggle_base::id::{Hashtag, spelling};
 use gaggle_base::limits;
-use gaggle_client::text::{Part, Syntax, remote_mentions};
+use gaggle_client::text::markdown::{Element, Token, tokens};
+use gaggle_client::text::{Part, Syntax, Written, remote_mentions};
 
 /// Looks up the account that a mention names.
 type Resolve<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -47,6 +48,32 @@ impl<'a> Renderer<'a> {
     /// Also links the mentions of remote accounts that `resolve` knows.
     pub(super) fn with_remote(self, resolve: Option<Resolve<'a>>) -> Self {
         Self { resolve_remote: resolve, ..self }
+    }
+
+    /// Renders the text of a post in its format.
+    pub(super) fn post(mut self, written: Written<'_>) -> String {
+        let Some(markup) = written.markup else { return self.paragraphs(written.text) };
+        let mut html = String::new();
+        for token in tokens(markup.source.as_str()) {
+            match token {
+                Token::Open(element) => html.push_str(&self.start_tag(&element)),
+                Token::Close(element) => html.push_str(tags(&element)[1]),
+                Token::Words(words) => html.push_str(&self.inline(&words).0),
+                Token::Verbatim(text) => Text(&text).render_to(&mut html),
+                Token::LineBreak => html.push_str("<br />"),
+            }
+        }
+        html
+    }
+
+    fn start_tag(&self, element: &Element) -> String {
+        if let Element::Link(url) = element {
+            return format!(r#"<a href="{}" target="_blank" rel="{}">"#, Text(url).render().0, self.relation);
+        }
+        if let Element::List(Some(first @ (0 | 2..))) = element {
+            return format!(r#"<ol start="{first}">"#);
+        }
+        tags(element)[0].to_owned()
     }
 
     /// Renders a text as paragraphs.
@@ -125,6 +152,24 @@ impl<'a> Renderer<'a> {
                 "#" span { (tag.trim_start_matches(spelling::SIGNS)) }
             }
         }
+    }
+}
+
+/// The start and the end of an element, in tags that Mastodon's sanitiser keeps. It would turn a heading into the same.
+fn tags(element: &Element) -> [&'static str; 2] {
+    match element {
+        Element::Paragraph => ["<p>", "</p>"],
+        Element::Heading => ["<p><strong>", "</strong></p>"],
+        Element::Quotation => ["<blockquote>", "</blockquote>"],
+        Element::CodeBlock => ["<pre><code>", "</code></pre>"],
+        Element::List(None) => ["<ul>", "</ul>"],
+        Element::List(Some(_)) => ["<ol>", "</ol>"],
+        Element::Item => ["<li>", "</li>"],
+        Element::Emphasis => ["<em>", "</em>"],
+        Element::Strong => ["<strong>", "</strong>"],
+        Element::Strikethrough => ["<del>", "</del>"],
+        Element::Code => ["<code>", "</code>"],
+        Element::Link(_) => ["<a>", "</a>"],
     }
 }
 

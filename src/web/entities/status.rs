@@ -17,9 +17,10 @@ use crate::ids;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::id::Language;
 use gaggle_base::limits;
+use gaggle_client::text::Written;
 use gaggle_client::v2::federation_model::account_uri;
 use gaggle_client::v2::federation_model::post_uri;
-use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, Visibility};
+use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, SitePictures, Visibility};
 use gaggle_protocol::model::posts::app::PostApp;
 
 /// A post, or a boost of one.
@@ -63,6 +64,9 @@ pub struct Status<'a> {
     /// Set if other servers may know the post.
     #[serde(skip_serializing_if = "Option::is_none")]
     local_only: Option<bool>,
+    /// Set if only the site's accounts may read the post, although it is public or unlisted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    members_only: Option<bool>,
 }
 
 #[derive(Clone, Serialize)]
@@ -209,14 +213,15 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         tags,
         emojis: match remote {
             Some(content) => remote::emojis(&content.emojis, &post.post_id().slug(), base),
-            None => emoji::used_in([spoiler_text, &post.text], &author.site, base),
+            None => emoji::used_in(texts_with_emoji(post), &author.site, base),
         },
         card: details.preview.as_deref().map(|found| preview::card(found, base)),
         poll: poll::of_post(post, &author.site, base),
         quote: details.quote.as_ref().map(|one| quote(post, one, accounts, base)),
         quote_approval: Approval::of_quotes(details),
         tagged_collections: [],
-        local_only: details.federated.as_ref().map(|_| false),
+        local_only: details.federated.as_ref().map(|_| false).or(details.members_only),
+        members_only: details.members_only,
         id,
     })
 }
@@ -224,7 +229,8 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
 /// The text of a post as HTML, without a link to what it quotes.
 pub(crate) fn text_as_html(post: &PostView, accounts: &Accounts, base: &str) -> String {
     let details = &post.details;
-    let syntax = post.details.syntax.unwrap_or_default();
+    let written = post.written();
+    let syntax = written.syntax;
     match details.remote() {
         // Its text stands in for HTML of which a part is missing.
         Some(remote) if remote.uri.is_empty() => return Renderer::new(base, syntax, &|_| None).paragraphs(&post.text),
@@ -234,7 +240,22 @@ pub(crate) fn text_as_html(post: &PostView, accounts: &Accounts, base: &str) -> 
     let local = |name: &str| Some(handle(&named(accounts, addressee(post, name))?.profile.name));
     let remote = |name: &str| Some(page_url(&named(accounts, &folded_handle(name))?.profile, base));
     let has_remote = details.federated.as_ref().is_some_and(|federated| !federated.mentions.is_empty());
-    Renderer::new(base, syntax, &local).with_remote(has_remote.then_some(&remote)).paragraphs(&post.text)
+    Renderer::new(base, syntax, &local).with_remote(has_remote.then_some(&remote)).post(written)
+}
+
+/// The texts of a local post in which a shortcode is an emoji.
+pub(crate) fn texts_with_emoji(post: &PostView) -> impl Iterator<Item = &str> {
+    post.warning().into_iter().chain(post.written().words().map(|(_, words)| words))
+}
+
+/// The `content` and the `emojis` that a status with this text would have. `accounts` has those that it mentions.
+pub fn draft(written: Written<'_>, accounts: &Accounts, site: &SitePictures, base: &str) -> Value {
+    let local = |name: &str| Some(handle(&named(accounts, name)?.profile.name));
+    let remote = |name: &str| Some(page_url(&named(accounts, &folded_handle(name))?.profile, base));
+    json!({
+        "content": Renderer::new(base, written.syntax, &local).with_remote(Some(&remote)).post(written),
+        "emojis": emoji::used_in(written.words().map(|(_, words)| words), site, base),
+    })
 }
 
 fn attachments(post: &PostView, base: &str) -> Vec<Value> {

@@ -13,11 +13,11 @@ use gaggle_base::limits;
 use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
 use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility, reads};
+use gaggle_federation::PUBLIC;
 use gaggle_federation::discovery::published_name;
 use gaggle_federation::outgoing::{
     self, ActorType, LocalActor, LocalAttachment, LocalEmoji, LocalNote, LocalPoll, LocalTag,
 };
-use gaggle_federation::{PUBLIC, authority};
 
 /// The name of the actor that signs fetches. No account can have it.
 pub(super) const SERVER_NAME: &str = "gaggle.site";
@@ -120,7 +120,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
         Some(match &profile.remote {
             Some(remote) => LocalTag { href: remote.uri.clone(), name: profile.name.clone() },
             None => {
-                let name = format!("{}@{}", published_name(&profile.name), authority(&site.identity.url));
+                let name = format!("{}@{}", published_name(&profile.name), site.identity.domain);
                 LocalTag { href: site.account_uri(profile.user), name }
             }
         })
@@ -136,8 +136,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
     let pictures = site.gateway.site().await;
     let id = post.post_id();
     let options = details.poll.iter().flat_map(|view| &view.poll.options).map(String::as_str);
-    let used =
-        emoji::used_in([post.warning().unwrap_or_default(), &post.text].into_iter().chain(options), &pictures, base);
+    let used = emoji::used_in(status::texts_with_emoji(post).chain(options), &pictures, base);
     let note = LocalNote {
         likes: details.likes,
         shares: details.boosts,

@@ -17,6 +17,7 @@ use super::{accounts, posts};
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use gaggle_base::limits;
+use gaggle_client::text::Format;
 use gaggle_client::text::remote_mentions;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Profile, Query};
@@ -105,11 +106,12 @@ pub struct Mentions {
 }
 
 /// Stores the remote accounts that a text mentions.
-pub fn mentions<'a>(gateway: &'a Arc<Gateway>, text: &'a str) -> BoxFuture<'a, Mentions> {
+pub fn mentions<'a>(gateway: &'a Arc<Gateway>, text: &'a str, format: Format) -> BoxFuture<'a, Mentions> {
     Box::pin(async move {
         let mut result = Mentions { text: text.to_owned(), unknown: None };
         let Some(site) = &Site::when_ready(gateway).await else { return result };
-        let handles = remote_mentions(text)
+        let handles = format
+            .remote_mentions(text)
             .into_iter()
             .take(limits::POST_TOPICS_MAX)
             .filter_map(|range| Some((Handle::parse(&text[range.clone()])?, range)));

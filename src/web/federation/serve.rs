@@ -1,7 +1,7 @@
 //! The documents that other servers read: actors, posts, collections and WebFinger.
 //!
 //! A signed request reads as its signer, so a private post reaches only its audience (P12). A site that anonymous clients
-//! may not read requires a signature, except for what is needed to check one.
+//! may not read requires a signature, except for what is needed to check one. So does one with `federation.signed_fetches`.
 
 use std::sync::Arc;
 
@@ -26,9 +26,9 @@ use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
 use gaggle_client::token_key;
 use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
-use gaggle_client::v2::{Client, PageOf, PostId, PostView, Query, Timeline, Visibility};
+use gaggle_client::v2::{Client, Collection, PageOf, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility};
 use gaggle_federation::discovery::{Handle, local_name, published_name};
-use gaggle_federation::{MEDIA_TYPE, authority, outgoing};
+use gaggle_federation::{MEDIA_TYPE, outgoing};
 
 /// The posts on a page of an outbox, and on one of replies.
 const PAGE_POSTS: u32 = 20;
@@ -77,7 +77,9 @@ impl Reader {
         let site = Site::required(gateway).await?;
         let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
         gateway.rate_limits.request(Principal::Address(addr))?;
-        let is_public = gateway.topology.readers == Readers::Everybody && !site.federation.config.is_allow_list;
+        let config = &site.federation.config;
+        let is_public =
+            gateway.topology.readers == Readers::Everybody && !config.is_allow_list && !config.requires_signatures;
         let signer = async {
             let signature = signer::parse(&site, parts, &[])?;
             match signer::among_stored(&site, &signature, None).await? {
@@ -97,6 +99,23 @@ impl Reader {
             }),
             Err(error) => Err(error),
         }
+    }
+
+    /// Verifies a signer that is unknown here, if it would otherwise miss what an author hides from anonymous clients.
+    async fn identify_for(&mut self, author: UserId, parts: &Parts) -> ApiResult<()> {
+        let site = &self.site;
+        let Some(signature) = signer::parse(site, parts, &[]).ok().filter(|_| self.user == UserId::NOBODY) else {
+            return Ok(());
+        };
+        if site.client.account_record(author, Collection::WebVisibility, RecordKey::Own).await? == Value::Off {
+            return Ok(());
+        }
+        let account = signer::fetch(&mut Fetcher::new(site), parts, &signature).await?;
+        if !account.state.is_suspended {
+            self.user = account.user;
+            self.client = account.client;
+        }
+        Ok(())
     }
 
     /// A local account that other servers may know. A suspended one has a blank actor, with the key that signs that news.
@@ -119,25 +138,32 @@ impl Reader {
     }
 
     /// What a URL of the web UI names.
-    async fn named(&self, path: &str) -> ApiResult<Object> {
+    async fn named(&mut self, path: &str, parts: &Parts) -> ApiResult<Object> {
         let base = self.site.base();
         if let Some(object) = Object::of_local_uri(base, &format!("{base}{}", path.trim_end_matches("/activity"))) {
+            if let Object::Post(post) = &object {
+                self.identify_for(post.author, parts).await?;
+            }
             return Ok(object);
         }
         let path = path.trim_start_matches("/@");
-        let Some((_, id)) = path.split_once('/') else {
+        let Some((name, id)) = path.split_once('/') else {
             return Ok(Object::Account(self.client.profile(Some(path.to_owned())).await?.user));
         };
+        if let Some(author) = self.site.client.profiles(Query::Profiles(vec![name.to_owned()])).await?.pop() {
+            self.identify_for(author.user, parts).await?;
+        }
         let post = self.page(ids::post(id).ok_or_else(ApiError::not_found)?.timeline(), None, 1).await?.pop();
         post.map(|post| Object::Post(post.post_id())).ok_or_else(ApiError::not_found)
     }
 }
 
 async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
-    let reader = Reader::of(gateway, parts).await?;
+    let mut reader = Reader::of(gateway, parts).await?;
     let path = parts.uri.path().replace("%7E", "~").replace("%7e", "~");
+    let named = reader.named(&path, parts).await;
     let site = &reader.site;
-    let post = match reader.named(&path).await {
+    let post = match named {
         Ok(Object::Account(user)) => return Ok(respond(documents::actor(site, &reader.account(user).await?).await)),
         Ok(Object::Post(post)) => site.client.federated_post(reader.user, post).await?,
         Err(error) if error.is_not_found() => None,
@@ -175,8 +201,11 @@ async fn collection(
     Path((user, name)): Path<(String, String)>,
     parts: Parts,
 ) -> ApiResult {
-    let reader = Reader::of(&gateway, &parts).await?;
+    let mut reader = Reader::of(&gateway, &parts).await?;
     let user = user.parse().map_err(|_| ApiError::not_found())?;
+    if name == "outbox" || name == "featured" {
+        reader.identify_for(user, &parts).await?;
+    }
     let site = &reader.site;
     let AccountState { profile, is_suspended, .. } = reader.account(user).await?;
     if is_suspended {
@@ -231,8 +260,9 @@ async fn replies(
     Path((_, slug)): Path<(String, String)>,
     parts: Parts,
 ) -> ApiResult {
-    let reader = Reader::of(&gateway, &parts).await?;
+    let mut reader = Reader::of(&gateway, &parts).await?;
     let post = PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?;
+    reader.identify_for(post.author, &parts).await?;
     if reader.site.client.federated_post(reader.user, post.clone()).await?.is_none() {
         return Err(reader.site.no_document().await);
     }
@@ -272,8 +302,8 @@ async fn stamp(
 
 /// The WebFinger response for a handle or an actor's URI. It needs no signature on any site.
 pub async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
-    let domain = authority(&site.identity.url);
-    let is_ours = |handle: &Handle| handle.domain == domain || site.gateway.base_of_host(&handle.domain).is_some();
+    let domain = &site.identity.domain;
+    let is_ours = |handle: &Handle| site.gateway.is_own_domain(&handle.domain);
     let name = match Object::of_local_uri(site.base(), resource).and_then(Object::into_account) {
         Some(user) => format!("~{user}"),
         None => Handle::parse(resource).filter(is_ours).ok_or_else(ApiError::not_found)?.username,

@@ -113,8 +113,13 @@ async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
         if Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len()) != Reach::Majority {
             return Err(unavailable("most hosts must be up to create the site's key"));
         }
+        let handle_domain = federation.config.handle_domain.clone();
+        if handle_domain.is_some() {
+            client.require(capability::HANDLE_DOMAIN).await?;
+        }
         let key = spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
-        let site = FederationSite { url: federation.config.url.clone(), key: key.map_err(ApiError::internal)? };
+        let site =
+            FederationSite { url: federation.config.url.clone(), key: key.map_err(ApiError::internal)?, handle_domain };
         client.put_record(SITE_KEY, &site).await?;
     }
     Ok(client.write_all(vec![Operation::set_own(Collection::Federating, Value::On)]).await?)

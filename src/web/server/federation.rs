@@ -36,6 +36,8 @@ pub struct Identity {
     /// The base of its URIs, without a slash at the end.
     pub(crate) base: Arc<str>,
     pub url: Url,
+    /// The domain in its handles.
+    pub domain: String,
     pub(crate) key: SigningKey,
     pub(crate) public_pem: String,
 }
@@ -158,7 +160,8 @@ impl Federation {
         let invalid = || ClientError::Protocol("the site's identity for federation is invalid".into());
         let key = SigningKey::from_pkcs8(&site.key).map_err(|_| invalid())?;
         let url = Url::parse(&site.url).map_err(|_| invalid())?;
-        let identity = Arc::new(Identity { base: site.url.into(), url, public_pem: key.public_pem(), key });
+        let domain = site.handle_domain.unwrap_or_else(|| authority(&url).to_owned());
+        let identity = Arc::new(Identity { base: site.url.into(), url, domain, public_pem: key.public_pem(), key });
         let rules =
             client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
         let relays = client.values_if_supported::<Relay>().await?.into();

@@ -18,6 +18,7 @@ use crate::push::KeyCache;
 use crate::server::account_cache::AccountCache;
 use crate::server::act_queue::ActQueues;
 use crate::server::federation::Federation;
+use crate::server::federation::Loaded;
 use crate::server::file_cache::{FileCache, SharedLookups};
 use crate::server::ip_blocks::IpBlocks;
 use crate::server::local_gateways::LocalGateways;
@@ -36,6 +37,7 @@ use gaggle_client::v2::admin_model::SiteInfo;
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
 use gaggle_engine::jobs::ServiceWatch;
+use gaggle_federation::authority;
 use gaggle_net::places::Places;
 use gaggle_net::tasks::Tracker;
 use gaggle_node::demo::DemoFolder;
@@ -68,8 +70,6 @@ pub struct Gateway {
     pub(crate) has_link_previews: bool,
     /// Whether the posts of spam waves are to be filtered.
     pub(crate) holds_waves: bool,
-    /// The setting `posts.max_characters`.
-    post_chars: Option<usize>,
     push_key: KeyCache,
     pub(crate) act_queues: ActQueues,
     /// The base URLs under which this gateway may be addressed.
@@ -132,7 +132,6 @@ impl Gateway {
             slot_claims: Places::new(usize::MAX, 1),
             files,
             holds_waves: settings.holds_waves,
-            post_chars: settings.post_chars,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
             federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
@@ -154,11 +153,21 @@ impl Gateway {
 
     /// How long a new post may be. If the cluster does not say its version in time, the primary decides later.
     pub async fn post_limit(&self) -> TextLimit {
-        let asked = Box::pin(self.client.supports(gaggle_base::capability::LONG_TEXTS));
-        match tokio::time::timeout(Duration::from_secs(1), asked).await {
-            Ok(Ok(false)) => TextLimit::default(),
-            Ok(_) | Err(_) => TextLimit::of_site(self.post_chars),
+        match self.may_support(gaggle_base::capability::LONG_TEXTS).await {
+            true => TextLimit::of_site(self.settings.engine.post_chars),
+            false => TextLimit::default(),
         }
+    }
+
+    /// The most attachments of a new post. Admission allows fewer until every host is upgraded.
+    pub fn attachments_max(&self) -> usize {
+        self.settings.engine.attachments.unwrap_or(gaggle_base::limits::POST_ATTACHMENTS_MAX)
+    }
+
+    /// Whether the cluster has a capability, or does not say otherwise within a second.
+    pub async fn may_support(&self, capability: u16) -> bool {
+        let asked = Box::pin(self.client.supports(capability));
+        !matches!(tokio::time::timeout(Duration::from_secs(1), asked).await, Ok(Ok(false)))
     }
 
     /// The site's icon and custom emoji, up to a few seconds old.
@@ -222,6 +231,15 @@ impl Gateway {
     pub fn base_of_host(&self, host: &str) -> Option<&Arc<str>> {
         let is_host = |name: &str| name.eq_ignore_ascii_case(host) || without_port(name).eq_ignore_ascii_case(host);
         self.names.iter().find(|name| name.split_once("://").is_some_and(|(_, name)| is_host(name)))
+    }
+
+    /// Whether a handle with this domain names a local account.
+    pub fn is_own_domain(&self, domain: &str) -> bool {
+        let is_pinned = |Loaded { identity, .. }| {
+            [authority(&identity.url), &identity.domain].iter().any(|own| own.eq_ignore_ascii_case(domain))
+        };
+        self.base_of_host(domain).is_some()
+            || self.federation.as_ref().and_then(|federation| federation.loaded()).is_some_and(is_pinned)
     }
 
     /// A client that acts as the gateway's process, which is an operator. Never use it to read posts.

@@ -89,7 +89,11 @@ impl World {
     /// Turns federation on, before a gateway can generate a key.
     fn store_identity(&self, site: usize) -> oneshot::Receiver<()> {
         let host = self.hosts.iter().find(|host| host.site == site).unwrap();
-        let identity = FederationSite { url: format!("https://{}", DOMAINS[site]), key: super::replay::site_key() };
+        let identity = FederationSite {
+            url: format!("https://{}", DOMAINS[site]),
+            key: super::replay::site_key(),
+            handle_domain: None,
+        };
         let options = host.client_options();
         host.spawn(async move {
             let client: Client = gaggle_client::Client::connect(options).await.unwrap().of_process().into();

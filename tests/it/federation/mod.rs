@@ -17,6 +17,7 @@ mod media;
 mod moves;
 mod neighbours;
 mod outages;
+mod outsiders;
 pub(crate) mod peer;
 mod recovery;
 mod sending;

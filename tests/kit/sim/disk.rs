@@ -491,6 +491,7 @@ impl World {
         }
         let host = self.procs[proc].host;
         self.note_holding(host, read);
+        self.read_as_visitor(host, read);
         self.counts.partial_reads += u64::from(matches!(read, Output::ReadMissed { .. }));
         let rows: &dyn Rows = &self.seen_rows(host);
         let part = |read, chunk| Input::SnapshotRead { read, chunk, store_state: commit::store_state(rows) };

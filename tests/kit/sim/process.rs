@@ -5,6 +5,7 @@
 //! processes of its host) are notified of each change after a delay.
 
 use gaggle_base::time::ClockBounds;
+use gaggle_base::topology::EngineSettings;
 use gaggle_engine::core::io::Input;
 use gaggle_engine::core::node::{Node, NodeConfig};
 use gaggle_engine::service::commit;
@@ -48,7 +49,10 @@ impl World {
         let newest = commit::store_state(&self.seen_rows(host)).hlc;
         let config = NodeConfig { topology, topology_hash, me, boot_id, pid, seed, versions, block: LOG_BLOCK, newest };
         let now = self.now(proc);
-        self.procs[proc].node = Some(Node::new(config, now).with_post_chars(Some(10_000)));
+        let mut node = Node::new(config, now);
+        let settings = gaggle_base::build!(EngineSettings { post_chars: Some(10_000), ..EngineSettings::default() });
+        node.handle_input(now, Input::Settings(settings), &mut Default::default());
+        self.procs[proc].node = Some(node);
         self.note(|| format!("{me} starts"));
         let life = self.procs[proc].life;
         for sibling in self.siblings(proc) {

@@ -23,7 +23,7 @@ use gaggle_client::{Identity, read_code, stretch_password};
     after_help = "Examples:\n  gaggle login ann\n  gaggle login ann --code abcd-efgh-ijkl\n  gaggle login ann --password\n  gaggle login ann --invite abcd-efgh-ijkl-mnop"
 )]
 pub(crate) struct Login {
-    /// User name: 1 to 32 ASCII letters, digits, '_' or '-'
+    /// User name: 1 to 64 ASCII letters, digits, '_' or '-'
     name: ShownName,
     /// Log in to an existing account with a code from `gaggle device add`
     #[arg(long, value_name = "CODE")]

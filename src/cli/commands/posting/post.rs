@@ -46,7 +46,7 @@ pub(crate) struct Post {
     /// The text; '-' posts each non-blank line of standard input. To post a whole file, use "$(cat FILE)"
     #[arg(default_value = "-", default_value_if("attach", ArgPredicate::IsPresent, ""), allow_hyphen_values = true)]
     text: String,
-    /// Attach a picture (up to four times), or one video or audio file; the text is then optional
+    /// Attach a picture (up to four times, unless the site allows more), or one video or audio file; the text is then optional
     #[arg(long, value_name = "FILE")]
     attach: Vec<PathBuf>,
     /// Alt text; the first --alt describes the first --attach, and so on
@@ -72,7 +72,7 @@ pub(crate) struct Audience {
     pub(crate) visibility: Option<Visibility>,
 }
 
-// `--warning`, `--language` and `--local-only`.
+// `--warning`, `--language` and the flags of `Flags`.
 #[derive(Debug, Args)]
 pub(crate) struct Labels {
     /// Content warning; readers see it instead of the text until they open the post
@@ -82,21 +82,33 @@ pub(crate) struct Labels {
     #[arg(long, value_name = "CODE")]
     language: Option<Language>,
     #[command(flatten)]
-    reach: Reach,
+    flags: Flags,
 }
 
-// `--local-only`.
+// `--local-only`, `--members-only` and `--markdown`.
 #[derive(Debug, Args)]
-struct Reach {
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
+struct Flags {
     /// Keep the post on this site, even if the site federates
     #[arg(long)]
     local_only: bool,
+    /// Show the post only to accounts of this site, and not to visitors or other servers
+    #[arg(long)]
+    members_only: bool,
+    /// Read the text as Markdown
+    #[arg(long)]
+    markdown: bool,
 }
 
-impl Reach {
+impl Flags {
     /// A post with this text.
     fn post(&self, text: gaggle_base::id::PostText) -> NewPost {
-        build!(NewPost { local_only: self.local_only.then_some(true), ..NewPost::new(text) })
+        build!(NewPost {
+            local_only: (self.local_only || self.members_only).then_some(true),
+            members_only: self.members_only.then_some(true),
+            is_markdown: self.markdown.then_some(true),
+            ..NewPost::new(text)
+        })
     }
 }
 
@@ -110,7 +122,7 @@ impl Labels {
         let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
         let presentation = Presentation { warning, language: self.language.clone(), ..Presentation::default() };
         let presentation = Some(presentation).filter(|presentation| *presentation != Presentation::default());
-        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..self.reach.post(text) }))
+        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..self.flags.post(text) }))
     }
 }
 
@@ -123,14 +135,14 @@ pub(crate) struct PostText {
     #[command(flatten)]
     audience: Audience,
     #[command(flatten)]
-    reach: Reach,
+    flags: Flags,
     #[command(flatten)]
     request: RequestOptions,
 }
 
 impl UserCommand for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let post = build!(NewPost { visibility: self.audience.visibility, ..self.reach.post(post_text(&self.text)?) });
+        let post = build!(NewPost { visibility: self.audience.visibility, ..self.flags.post(post_text(&self.text)?) });
         post_one(session, self.request.id(session.client()), Operation::Post(post), None).await
     }
 }
@@ -233,8 +245,8 @@ impl Post {
 
     /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
     fn check_attachments(&self) -> Result<NewPost, Failure> {
-        let files_max = limits::POST_ATTACHMENTS_MAX;
-        let chars_max = limits::DESCRIPTION_CHARS_MAX;
+        let files_max = limits::WIDE_ATTACHMENTS_MAX;
+        let chars_max = limits::WIDE_DESCRIPTION_CHARS_MAX;
         let problem = if self.text == "-" {
             "--attach cannot be combined with posting the lines of standard input".to_owned()
         } else if self.attach.len() > files_max {

@@ -125,7 +125,7 @@ impl Primary {
             });
         } else if let RequestBody::Query(query) = body {
             let mut request = QueryRequest::new(user, query, readers, high_watermark);
-            request.post_chars = self.settings.texts.post_chars;
+            request.settings = self.settings.site.settings;
             request.with_accounts = wants_accounts(terms);
             if request.query.opens_inbox() {
                 request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
@@ -164,15 +164,15 @@ impl Primary {
         let is_counted = is_counted(&body);
         let charged = quota_key(&body, key);
         let readers = self.settings.readers;
-        let texts = if body.is_import() { Default::default() } else { self.settings.texts };
+        let site = if body.is_import() { Default::default() } else { self.settings.site };
         let (size, write) = match body {
             RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => (
                 convert::encode(&op).len(),
-                Write::Operation(OperationRequest { readers, texts, ..WriteRequest { key, id, op, rules }.into() }),
+                Write::Operation(OperationRequest { readers, site, ..WriteRequest { key, id, op, rules }.into() }),
             ),
             RequestBody::Perform { id, command, .. } => (
                 tagged::encode(&command).len(),
-                Write::Command(CommandRequest { key, id, command, rules, terms, texts }),
+                Write::Command(CommandRequest { key, id, command, rules, terms, site }),
             ),
             RequestBody::Execute { id, op, .. } | RequestBody::Replay { id, op } => (
                 tagged::encode(&op).len(),
@@ -185,7 +185,7 @@ impl Primary {
                     readers,
                     terms,
                     intent: Intent::of(terms),
-                    texts,
+                    site,
                 }),
             ),
             RequestBody::Assign

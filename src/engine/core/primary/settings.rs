@@ -2,7 +2,7 @@
 
 use crate::core::replication::retention::Retention;
 use crate::service::admission::AdmissionRules;
-use crate::social::context::TextRules;
+use crate::social::context::SiteRules;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{AckLevel, PostsKept, Readers, Topology};
 
@@ -17,7 +17,7 @@ pub(crate) struct PrimarySettings {
     pub(crate) posts: PostsKept,
     pub(crate) bytes_per_day: u64,
     pub(crate) admission: AdmissionRules,
-    pub(crate) texts: TextRules,
+    pub(crate) site: SiteRules,
     pub(crate) readers: Readers,
 }
 
@@ -40,7 +40,7 @@ impl PrimarySettings {
                 cluster: topology.cluster.as_str().into(),
                 ..AdmissionRules::default()
             },
-            texts: TextRules { post_chars: None, hosts: topology.hosts.len() },
+            site: SiteRules { hosts: topology.hosts.len(), ..SiteRules::default() },
             readers: topology.readers,
         }
     }

@@ -28,7 +28,7 @@ fn with_peers(others: &[HostId], store_state: StoreState) -> Primary {
 pub(super) fn settings(others: &[HostId]) -> PrimarySettings {
     let host = origin().host;
     PrimarySettings {
-        texts: Default::default(),
+        site: Default::default(),
         host,
         hosts: [&[host], others].concat(),
         level: AckLevel::Host,

@@ -6,7 +6,7 @@ use crate::dispatch::query;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::auth::devices;
-use crate::social::context::{AdmissionRules, Intent, Source, TextRules};
+use crate::social::context::{AdmissionRules, Intent, SiteRules, Source};
 use crate::social::dates;
 use crate::social::tables::lists::{self, Merged};
 use crate::social::tables::topic::Topic;
@@ -47,7 +47,7 @@ pub struct CommandRequest {
     /// Set if it is an app's act.
     #[doc(hidden)]
     pub terms: Option<ActTerms>,
-    pub(crate) texts: TextRules,
+    pub(crate) site: SiteRules,
 }
 
 /// A command that is stored.
@@ -108,7 +108,7 @@ impl CommandRequest {
         if matches!(*self.command.0, Action::Moderate(..)) {
             return request;
         }
-        OperationRequest { key: self.key, rules: self.rules.clone(), texts: self.texts, ..request }
+        OperationRequest { key: self.key, rules: self.rules.clone(), site: self.site, ..request }
     }
 
     /// The request that stores the job that finishes the deletion of an account.

@@ -118,7 +118,7 @@ impl Host {
     pub(crate) fn request(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
         let mut request =
             OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone(), Scope::All);
-        request.texts = self.texts;
+        request.site = self.site;
         let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else { panic!("not a result") };
         result
     }

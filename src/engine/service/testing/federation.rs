@@ -125,7 +125,7 @@ pub(crate) fn site() -> Host {
     for (who, name) in [(ANN, "ann"), (BOB, "bob"), (CAT, "cat")] {
         host.register(who, name);
     }
-    let identity = Value::of(&FederationSite { url: BASE.to_owned(), key: vec![1] });
+    let identity = Value::of(&FederationSite { url: BASE.to_owned(), key: vec![1], handle_domain: None });
     host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), identity));
     host.run_as_operator(Operation::set_own(Collection::Federating, Value::On));
     host
@@ -260,7 +260,7 @@ impl Host {
         let id = self.fresh_id().parse().unwrap();
         let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
         let outcome = self.write(Write::Command(CommandRequest {
-            texts: Default::default(),
+            site: Default::default(),
             terms: None,
             key,
             id,

@@ -12,7 +12,7 @@ use crate::service::kind::Payload;
 use crate::service::post::Post;
 use crate::service::set::{Set, Setting, Subject, Value};
 use crate::service::tables::Tables;
-use crate::social::context::TextRules;
+use crate::social::context::SiteRules;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -105,7 +105,7 @@ pub(crate) struct Host {
     pub(crate) origin: Origin,
     pub(crate) wall: Wall,
     pub(crate) rules: AdmissionRules,
-    pub(crate) texts: TextRules,
+    pub(crate) site: SiteRules,
     pub(crate) requests: u32,
 }
 
@@ -130,7 +130,7 @@ impl Host {
             origin: origin(name),
             wall: Wall(wall),
             rules: Default::default(),
-            texts: TextRules::default(),
+            site: SiteRules::default(),
             requests: 0,
         };
         let begun = host.write(Write::SetOrigin(host.origin));

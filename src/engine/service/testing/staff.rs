@@ -43,7 +43,7 @@ impl Host {
         let key = by.map_or(operator_key(), key);
         let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
         let request = CommandRequest {
-            texts: Default::default(),
+            site: Default::default(),
             terms: Some(ActTerms::default()),
             key,
             id,

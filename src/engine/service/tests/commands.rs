@@ -46,7 +46,7 @@ fn club() -> Host {
 
 fn command(host: &Host, key: PublicKey, id: &str, action: Action) -> Write {
     Write::Command(CommandRequest {
-        texts: Default::default(),
+        site: Default::default(),
         terms: None,
         key,
         id: id.parse().unwrap(),

@@ -145,7 +145,7 @@ fn costs(site: &mut Site, post: &PostId) -> BTreeMap<String, usize> {
         (
             label,
             Write::Command(CommandRequest {
-                texts: Default::default(),
+                site: Default::default(),
                 terms: None,
                 key: key(who),
                 id,

@@ -140,7 +140,7 @@ fn expire(site: &mut Site) -> usize {
     let id = site.host.timed_id();
     let rules = site.host.rules.clone();
     let request = CommandRequest {
-        texts: Default::default(),
+        site: Default::default(),
         terms: None,
         key: operator_key(),
         id,

@@ -7,17 +7,22 @@ use crate::social::tables::policy::long;
 use gaggle_protocol::model::text;
 use gaggle_protocol::model::users::account::ProfileExtras;
 use gaggle_protocol::model::users::personal::{Note, ReadingPreferences};
+use gaggle_protocol::model::users::preferences::WebVisibility;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::DisplayName, Own, Text(limits::DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public)
+    declare(Collection::DisplayName, Own, Text(limits::WIDE_DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public)
         .verb("name", "named")
         .admission(admit_display_name)
         .counts(index_display_name),
-    declare(Collection::About, Own, Text(limits::ABOUT_CHARS_MAX), Owner(ANY), Public)
+    declare(Collection::About, Own, Text(limits::WIDE_ABOUT_CHARS_MAX), Owner(ANY), Public)
         .verb("describe", "described")
         .admission(admit_bio),
     declare(Collection::Preferences, Own, Text(1_000), Owner(ANY), Private)
         .verb("set preferences for", "set preferences for"),
+    declare(Collection::WebVisibility, Own, typed::<WebVisibility>(), Owner(ANY), Private)
+        .verb("hide", "hidden")
+        .flags(&[Listed]),
+    declare(Collection::NoIndex, Own, Toggle, Owner(ANY), Public).verb("hide", "hidden"),
     declare(Collection::ReadingPreferences, Own, typed::<ReadingPreferences>(), Owner(ANY), Private)
         .verb("set preferences for", "set preferences for"),
     declare(Collection::Locale, Own, Text(20), Owner(ANY), Local).verb("set", "set").flags(&[PrecedesAccount]),
@@ -53,7 +58,7 @@ fn admit_bio(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if let Value::Text(bio) = &record.value
         && bio.is_long()
     {
-        text::TextLimit::of_site(None)
+        text::TextLimit::of_site(Some(cx.widened(limits::ABOUT_CHARS_MAX, limits::WIDE_ABOUT_CHARS_MAX)))
             .at_version(cx.version)
             .check(bio.as_str(), "")
             .map_err(|error| bad_request(error.to_string()))?;

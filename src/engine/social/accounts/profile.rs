@@ -23,7 +23,7 @@ use crate::social::tables::records::RecordRow;
 use crate::social::tables::remote;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::viewer::Viewer;
+use crate::social::viewer::{Viewer, web_visibility};
 use gaggle_base::build;
 use gaggle_base::convert::is_unseen;
 use gaggle_base::error::Refusal;
@@ -43,6 +43,7 @@ use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::{self, Syntax};
 use gaggle_protocol::model::users::account::{Profile, ProfileExtras};
 use gaggle_protocol::model::users::personal::PostingDefaults;
+use gaggle_protocol::model::users::preferences::WebVisibility;
 
 /// The first registration of an account that readers see; `None` while it is suspended.
 pub(crate) fn registration(view: View<'_>, user: UserId) -> Option<(Timestamp, UserRow)> {
@@ -87,13 +88,13 @@ pub(crate) fn read_unmoderated(viewer: &Viewer<'_>, user: UserId) -> Option<Prof
     let mut profile = without_successor(viewer, user)?;
     let successor =
         successor(viewer.view, &profile).filter(|new| *new != user && registration(viewer.view, *new).is_some());
-    profile.moved = successor
-        .and_then(|new| without_successor(&Viewer::new(viewer.view, UserId::NOBODY, Scope::Unrestricted), new))
-        .map(|mut new| {
+    profile.moved = successor.and_then(|new| without_successor(&Viewer::any(viewer.view, viewer.admitted()), new)).map(
+        |mut new| {
             // Only gateways may get preferences, and responses drop them only from the outer profile.
             new.preferences.clear();
             Box::new(new)
-        });
+        },
+    );
     if profile.preferences.contains("://") || profile.extras.is_some() {
         profile.verified_links =
             viewer.view.value(operator_id(), Collection::VerifiedLinks, &RecordKey::Account(user)).get();
@@ -148,6 +149,8 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         date: None,
         mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
         remote,
+        noindex: view.is_on(user, Collection::NoIndex, &RecordKey::Own).then_some(true),
+        web_visibility: is_own.then(|| web_visibility(view, user)).filter(|chosen| *chosen != WebVisibility::default()),
         search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
         hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
         extras: extras.map(Box::new),
@@ -157,7 +160,11 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         about,
         preferences,
         last_post: last_post(viewer, user),
-        posts: counts.posts.saturating_add(if knows_all { counts.private_posts } else { addressed() }),
+        posts: viewer.recount_posts(counts.posts, user).saturating_add(if knows_all {
+            counts.private_posts
+        } else {
+            addressed()
+        }),
         following: counts.following,
         followers: counts.followers,
         since: since.hlc,
@@ -200,14 +207,18 @@ fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
 /// Whether a post or boost counts as its author's activity for the viewer.
 fn is_activity(viewer: &Viewer<'_>, item: &Item) -> bool {
     if item.kind == Kind::Post {
-        return is_counted(viewer, item.user, &item.subject);
+        return is_counted(viewer, item.user, &item.subject) && viewer.admits_item(item);
     }
     let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
-    matches!(boost.map(|row| row.record.key), Some(RecordKey::Post(post)) if viewer.may_know_stored_post(&post))
+    let Some(key @ RecordKey::Post(post)) = boost.as_ref().map(|row| &row.record.key) else { return false };
+    viewer.may_know_stored_post(post) && viewer.may_know_boost(item.user, key)
 }
 
 /// The timestamp of an account's newest post or boost that the viewer may know of.
 pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
+    if !viewer.admits_author(author) {
+        return None;
+    }
     let before = |end| Merged::new(viewer.view, &[Source::all(Topic::By(author))], end);
     let mut items = before(None);
     let derived = LazyCell::new(|| Derived::open(viewer.view.rows));
@@ -216,7 +227,7 @@ pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
         if is_activity(viewer, &item) {
             return Some(item.timestamp.hlc);
         }
-        let Some(derived) = derived.filter(|_| item.kind == Kind::Post) else { continue };
+        let Some(derived) = derived.filter(|_| item.kind == Kind::Post && !item.subject.is_empty()) else { continue };
         // Skips the run of posts that the viewer does not know, as far as one that names the viewer.
         let unknown = if knows_private_posts(viewer, author) { Visibility::Direct } else { Visibility::Private };
         let after = |at: Hlc| Hlc(at.0.saturating_add(1));
@@ -245,7 +256,7 @@ fn may_deceive(name: &str) -> bool {
 
 /// Rejects a display name that is too long, or could pass for another account's.
 pub(crate) fn check_display_name(cx: Context<'_>, name: &str) -> Result<(), Refusal> {
-    let max = limits::DISPLAY_NAME_CHARS_MAX;
+    let max = cx.widened(limits::DISPLAY_NAME_CHARS_MAX, limits::WIDE_DISPLAY_NAME_CHARS_MAX);
     if text::graphemes(name) > max {
         return Err(bad_request(format!("a display name may have up to {max} characters")));
     }

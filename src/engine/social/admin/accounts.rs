@@ -3,19 +3,21 @@
 use crate::social::accounts::{profile, ranking};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::view::View;
+use crate::social::viewer::Admitted;
 use crate::social::viewer::Viewer;
 use crate::social::{moderation, roles};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::admin_views::{AccountView, Listing};
-use gaggle_protocol::model::requests::query::{Scope, TimeRange};
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::text::fold;
 use gaggle_protocol::model::users::admin::AccountFilter;
 
 /// An account, unless it is deleted.
 pub(super) fn read(view: View<'_>, user: UserId) -> Option<AccountView> {
     moderation::check_not_deleted(view.rows, user).ok()?;
-    let profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
+    let mut profile = profile::read_unmoderated(&Viewer::any(view, Admitted::Member), user)?;
+    profile.disabled = moderation::is_disabled(view.rows, user).then_some(true);
     Some(AccountView { profile, is_suspended: moderation::is_suspended(view.rows, user) })
 }
 
@@ -36,6 +38,7 @@ pub(super) fn matches(view: View<'_>, filter: &AccountFilter, user: UserId) -> b
     let has_part = |part: &str| fold(&view.text(user, Collection::DisplayName)).contains(&*fold(part));
     filter.is_suspended.is_none_or(|wanted| wanted == moderation::is_suspended(view.rows, user))
         && filter.is_silenced.is_none_or(|wanted| wanted == moderation::is_silenced(view.rows, user))
+        && filter.is_disabled.is_none_or(|wanted| wanted == moderation::is_disabled(view.rows, user))
         && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
         && filter.display_name.as_deref().is_none_or(has_part)
 }

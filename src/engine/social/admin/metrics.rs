@@ -13,6 +13,7 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{calendar, journal, records};
+use crate::social::viewer::Admitted;
 use crate::social::viewer::Viewer;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, micros};
@@ -22,7 +23,7 @@ use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::admin_views::{Listing, ModeratedPost};
-use gaggle_protocol::model::requests::query::{Scope, TimeRange};
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Report, Triage};
 use gaggle_protocol::model::users::metrics::{Metric, Series};
 
@@ -126,7 +127,7 @@ fn unrestricted_posts(
     limit: usize,
     is_recent: impl Fn(Hlc) -> bool,
 ) -> Vec<(Hlc, PostId)> {
-    let anonymous = Viewer::new(view, UserId::NOBODY, Scope::Unrestricted);
+    let anonymous = Viewer::any(view, Admitted::Member);
     let items =
         Merged::new(view, &[Source::all(Topic::By(user))], None).take_while(|item| is_recent(item.timestamp.hlc));
     let posts = items.filter(|item| item.kind == Kind::Post).filter_map(|item| {

@@ -9,6 +9,7 @@ use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::timelines;
+use crate::social::viewer::Admitted;
 use crate::social::viewer::{Filter, Reader, Renderer, Viewer};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
 use gaggle_base::id::UserId;
@@ -45,7 +46,7 @@ pub(super) fn as_reported(view: View<'_>, id: &PostId, evidence: Option<Evidence
 
 /// Access to a post does not extend to its parent or the post that it quotes. They are shown only if they are unrestricted.
 fn moderated(view: View<'_>, mut post: PostView) -> ModeratedPost {
-    let anonymous = Viewer::new(view, UserId::NOBODY, Scope::Unrestricted);
+    let anonymous = Viewer::any(view, Admitted::Member);
     let is_restricted = post.visibility().is_restricted();
     if post.details.reply_to.take_if(|parent| is_restricted || !anonymous.may_know_post(parent)).is_some() {
         post.details.reply_to_created = None;

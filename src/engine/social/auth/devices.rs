@@ -59,6 +59,7 @@ pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refus
     }
     let user = account_of(rows, key).filter(|user| *user != operator_id()).ok_or_else(revoked)?;
     moderation::check_active(rows, user)?;
+    moderation::check_enabled(rows, user)?;
     Ok(user)
 }
 
@@ -198,6 +199,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 
 /// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
 fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
+    moderation::check_enabled(cx.rows, user)?;
     if cx.rules.source == Source::Door && !code.starts_with(GRANT) && cx.version >= gaggle_base::capability::STANDING {
         return moderation::check_not_locked(cx.rows, user);
     }

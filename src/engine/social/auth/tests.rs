@@ -82,7 +82,7 @@ fn a_sign_up_stores_its_password_only_with_its_account() {
         let command =
             Action::Operations(vec![Operation::set_password("proof").unwrap(), register(name, invite)]).into();
         let request = CommandRequest {
-            texts: Default::default(),
+            site: Default::default(),
             terms: None,
             key: key(who),
             id: "id".parse().unwrap(),

@@ -17,6 +17,7 @@ use crate::replica::rows::{self, Rows};
 use crate::social::compaction::removed;
 use crate::social::tables::item::Item;
 use crate::social::tables::policy::{Declared, Flag};
+use crate::social::tables::remote;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
@@ -148,6 +149,12 @@ fn edits_missing_post(rows: &dyn Rows, payload: &Payload) -> bool {
     !change.is_delete() && posts::request(rows, post).is_none_or(|row| row.entries.is_empty())
 }
 
+/// Whether an entry is a boost that is for followers only, or says that it is. Other visibilities of boosts are not exported.
+fn is_of_private_boost(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool {
+    matches!(payload, Payload::Record(Record { collection: Collection::Boost | Collection::BoostVisibility, key, .. })
+        if remote::is_boost_restricted(rows, user, key))
+}
+
 /// The audience of the restricted post that an entry creates, revises or marks.
 fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
     match payload {
@@ -180,6 +187,20 @@ impl Page<'_> {
             || self.bytes >= limits::ANSWER_BYTES_MAX
     }
 
+    /// Whether an entry concerns no post for members only, or the reader may know those.
+    fn is_admitted(&self, user: UserId, payload: &Payload) -> bool {
+        let viewer = &self.viewer;
+        if let Payload::Post(post) = payload {
+            return viewer.admits(user, post.presentation.as_deref(), post.extension.members_only);
+        }
+        let (Payload::Revision(Revision { post, .. }) | Payload::Record(Record { key: RecordKey::Post(post), .. })) =
+            payload
+        else {
+            return true;
+        };
+        viewer.admits_post(post)
+    }
+
     fn push(&mut self, at: Hlc, user: UserId, (request, payload): (RequestId, Payload), cursor: &ExportCursor) {
         let view = self.viewer.view;
         // A reader that had not passed the repaired entry gets it from the tables.
@@ -188,8 +209,10 @@ impl Page<'_> {
         }
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
         let payload = without_remote(view.rows, user, &request, payload);
-        let Some((user, mut payload)) =
-            payload.and_then(|payload| exported(user, payload)).filter(|(user, payload)| {
+        let is_private_boost = payload.as_ref().is_some_and(|payload| is_of_private_boost(view.rows, user, payload));
+        let Some((user, mut payload)) = payload
+            .and_then(|payload| if is_private_boost { Some((user, payload)) } else { exported(user, payload) })
+            .filter(|(user, payload)| {
                 !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
             })
         else {
@@ -211,6 +234,9 @@ impl Page<'_> {
         }
         let audience = audience(view.rows, &payload);
         if edits_missing_post(view.rows, &payload) || !self.viewer.may_know(user, audience.as_ref()) {
+            return;
+        }
+        if !self.is_admitted(user, &payload) || (is_private_boost && self.viewer.scope == Scope::Unrestricted) {
             return;
         }
         if let Payload::Post(post) = &mut payload {
@@ -244,6 +270,7 @@ impl Page<'_> {
         self.items.push(build!(ExportItem {
             post_recipients,
             post_created,
+            is_private_boost: is_private_boost.then_some(true),
             key,
             about,
             restricted,

@@ -67,7 +67,7 @@ pub(crate) fn holds(
             (_, RecordKey::Account(user) | RecordKey::Post(PostId { author: user, .. })) => _ = accounts.insert(*user),
             (Collection::Report, _) => accounts.extend(value.get::<Report>().map(|report| report.account)),
             (Collection::ScheduledPost, _) if let Some(ScheduledPost { post, .. }) = value.get() => {
-                accounts.extend(federated::mentioned(rows, &post.text));
+                accounts.extend(federated::mentioned_by(rows, &post));
                 posts.extend(post.reply_to.into_iter().chain(post.quote));
             }
             (_, _) => {}

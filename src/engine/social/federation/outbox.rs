@@ -202,11 +202,11 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
         withdrawal::withdrawn_post(cx, record).filter(|_| cx.rules.is_cut_off && remote::is_federating(cx.rows))?;
     let post = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>()?.post;
     let others = post.reply_to.iter().chain(&post.quote).map(|other| other.author);
-    let outgoing = new(cx, cx.user, Activity::Delete(id), others.chain(federated::mentioned(cx.rows, &post.text)));
+    let outgoing = new(cx, cx.user, Activity::Delete(id), others.chain(federated::mentioned_by(cx.rows, &post)));
     let visibility = (cx.version >= capability::FULL_FEDERATION).then(|| post.visibility.unwrap_or(Visibility::Direct));
     let outgoing = Outgoing { visibility, ..outgoing };
     match post.visibility {
-        _ if post.local_only == Some(true) => None,
+        _ if post.local_only == Some(true) || post.members_only == Some(true) => None,
         // Without a visibility, it replies to a restricted post.
         Some(Visibility::Direct) | None => addressed(outgoing),
         Some(Visibility::Public | Visibility::Unlisted | Visibility::Private) => broadcast(cx, outgoing),

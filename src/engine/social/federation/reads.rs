@@ -16,6 +16,7 @@ use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records, remote};
+use crate::social::viewer::Admitted;
 use crate::social::viewer::{Filter, Reader, Viewer, consent};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
@@ -109,7 +110,7 @@ fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
 fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
     let rows = view.rows;
     let (at, row) = view.registration(user)?;
-    let mut profile = profile::read_unmoderated(&Viewer::new(view, UserId::NOBODY, Scope::Unrestricted), user)?;
+    let mut profile = profile::read_unmoderated(&Viewer::any(view, Admitted::Federated), user)?;
     if let Some(extras) = &mut profile.extras {
         // The actor publishes the attribution domains, which the API shows only to their owner.
         **extras = view.value(user, Collection::ProfileExtras, &RecordKey::Own).get().unwrap_or_default();

@@ -11,6 +11,7 @@ use gaggle_protocol::model::remote::{Migration, RemoteContent, RemoteProfile};
 use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, ModeratedPost, ReportView};
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::text::Markup;
 use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::model::users::account::ProfileExtras;
 use gaggle_protocol::unknown_variant;
@@ -24,6 +25,7 @@ pub(crate) enum Part<'a> {
     Profile(&'a mut RemoteProfile),
     Text(&'a mut String),
     Extras(&'a mut ProfileExtras),
+    Markup(&'a mut Option<Box<Markup>>),
 }
 
 impl Part<'_> {
@@ -32,6 +34,7 @@ impl Part<'_> {
             Self::Post(content) => tagged::encode(&**content).len(),
             Self::Profile(profile) => tagged::encode(&**profile).len(),
             Self::Text(text) => text.len(),
+            Self::Markup(markup) => markup.as_deref().map_or(0, Markup::content_bytes),
             Self::Extras(extras) => tagged::encode(&**extras).len(),
         }
     }
@@ -53,6 +56,7 @@ impl Part<'_> {
                 text.truncate(text.floor_char_boundary(SHORT_BYTES));
                 text.push_str(" […]");
             }
+            Self::Markup(markup) => **markup = None,
             Self::Extras(extras) => **extras = ProfileExtras::default(),
         }
     }
@@ -105,7 +109,9 @@ impl HasTexts for PostView {
         let details = &mut self.details;
         let descriptions = details.attachments.iter_mut().flatten().flat_map(|one| &mut one.description);
         let texts = Vec::from_iter(descriptions.chain([&mut self.text]));
-        if texts.iter().map(|text| text.len()).sum::<usize>() > limits::POST_BYTES_MAX {
+        let markup = Part::Markup(&mut details.markup);
+        if texts.iter().map(|text| text.len()).sum::<usize>() + markup.bytes() > limits::POST_BYTES_MAX {
+            parts.push(markup);
             each(texts, parts);
         }
         parts.extend(details.federated.as_mut().and_then(|one| one.remote.as_mut()).map(Part::Post));

@@ -50,7 +50,7 @@ impl Incoming<'_> {
 
     /// Whether its date is earlier, by more than the microseconds that [`Self::successor_of`] may have added.
     pub(crate) fn is_older_than(self, stored: &RemotePost) -> bool {
-        micros(stored).saturating_sub(micros(&self.draft.post)) > limits::POST_EDITS_MAX as u64
+        micros(stored).saturating_sub(micros(&self.draft.post)) > limits::WIDE_EDITS_MAX as u64
     }
 
     /// Whether it may come from a [cache](fetch_may_predate) that is older than the post's record in this collection.

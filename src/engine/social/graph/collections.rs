@@ -12,7 +12,7 @@ use gaggle_base::id::Language;
 use gaggle_protocol::model::users::personal::FollowOptions;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Follow, Account, Toggle, Owner(FEW), Public)
+    declare(Collection::Follow, Account, Toggle, Owner(limits::FOLLOWS_MAX), Public)
         .verb("follow", "followed")
         .flags(&[SetByActivities, CountedWhileActive])
         .admission(admit_follow)

@@ -17,6 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::operator_id;
 
 /// Whether an account is suspended or deleted.
 pub(crate) fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
@@ -26,6 +27,17 @@ pub(crate) fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
 /// Whether an account is silenced.
 pub(crate) fn is_silenced(rows: &dyn Rows, user: UserId) -> bool {
     records::has_owner(rows, Collection::Silence, &RecordKey::Account(user))
+}
+
+/// Whether staff have barred an account's login. Its posts stay, and so do its jobs.
+pub(crate) fn is_disabled(rows: &dyn Rows, user: UserId) -> bool {
+    records::is_on(rows, operator_id(), Collection::Disabled, &RecordKey::Account(user))
+}
+
+/// Rejects an account that is [disabled](is_disabled).
+pub(crate) fn check_enabled(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    let message = "your login is disabled: ask the operators of this site why";
+    if is_disabled(rows, user) { Err(Refusal::new(ErrorCode::Suspended, message)) } else { Ok(()) }
 }
 
 /// Rejects an account for which no job may write: a deleted one, or a suspended one unless admins are deleting it.

@@ -8,22 +8,23 @@ use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::tables::{names, remote};
 use gaggle_base::error::Refusal;
-use gaggle_base::id::{PostText, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::posts::post::{NewPost, Post, PostId};
 use gaggle_protocol::model::remote::Federated;
-use gaggle_protocol::model::text;
+use gaggle_protocol::model::text::{Format, Syntax, Written};
 
 /// What a new post stores, if other servers know it.
-pub(super) fn of_new(cx: Context<'_>, request: &NewPost) -> Result<Option<Box<Federated>>, Refusal> {
+pub(super) fn of_new(cx: Context<'_>, request: &NewPost, post: &Post) -> Result<Option<Box<Federated>>, Refusal> {
     if cx.is_remote() || request.federated.is_some() {
         return of_remote(cx, request.federated.as_deref());
     }
     // A reply would reveal what its parent says.
     let has_local_parent =
         || request.reply_to.as_ref().is_some_and(|parent| remote::federated(cx.rows, parent).is_none());
-    let stays = request.local_only == Some(true) || request.created.is_some() || cx.is_import();
-    Ok((!stays && remote::is_federating(cx.rows) && !has_local_parent()).then(|| of_local(cx.rows, &request.text)))
+    let is_for_members = request.members_only == Some(true) || post.extension.members_only.is_some();
+    let stays = is_for_members || request.local_only == Some(true) || request.created.is_some() || cx.is_import();
+    Ok((!stays && remote::is_federating(cx.rows) && !has_local_parent()).then(|| of_local(cx.rows, post)))
 }
 
 /// What an edit stores. With any value in `requested`, the author of a local post chooses to let it leave the site.
@@ -38,13 +39,16 @@ pub(super) fn of_edit(
     if requested.is_some() && !remote::is_federating(cx.rows) {
         return Err(bad_request("this site does not federate"));
     }
-    Ok(after.extension.federated.as_ref().map(|_| of_local(cx.rows, &after.text)))
+    if requested.is_some() && after.extension.members_only.is_some() {
+        return Err(bad_request("a post for members only cannot be shared with other servers"));
+    }
+    Ok(after.extension.federated.as_ref().map(|_| of_local(cx.rows, after)))
 }
 
 /// What an earlier attempt of this request may have stored.
-pub(super) fn earlier(cx: Context<'_>, request: &NewPost) -> Vec<Option<Box<Federated>>> {
+pub(super) fn earlier(cx: Context<'_>, request: &NewPost, post: &Post) -> Vec<Option<Box<Federated>>> {
     let stored = remote::federated(cx.rows, &PostId { author: cx.user, request: cx.id.clone() });
-    let mut candidates = vec![None, stored, of_new(cx, request).ok().flatten()];
+    let mut candidates = vec![None, stored, of_new(cx, request, post).ok().flatten()];
     candidates.dedup();
     candidates
 }
@@ -56,12 +60,17 @@ fn of_remote(cx: Context<'_>, requested: Option<&Federated>) -> Result<Option<Bo
         .ok_or_else(|| bad_request("only another server writes remote posts"))
 }
 
-fn of_local(rows: &dyn Rows, text: &PostText) -> Box<Federated> {
-    Box::new(Federated { mentions: mentioned(rows, text).into_iter().collect(), ..Federated::default() })
+fn of_local(rows: &dyn Rows, post: &Post) -> Box<Federated> {
+    Box::new(Federated { mentions: mentioned(rows, post.written()).into_iter().collect(), ..Federated::default() })
+}
+
+/// [`mentioned`] for a post that is not published yet.
+pub(crate) fn mentioned_by(rows: &dyn Rows, request: &NewPost) -> BTreeSet<UserId> {
+    let (text, markup) = Format::of(request.is_markdown).render(&request.text);
+    mentioned(rows, Written { text: text.as_str(), syntax: Syntax::Second, markup: markup.as_deref() })
 }
 
 /// The known remote accounts that a text mentions.
-pub(crate) fn mentioned(rows: &dyn Rows, text: &PostText) -> BTreeSet<UserId> {
-    let handles = text::remote_mentions(text.as_str()).into_iter().take(limits::POST_TOPICS_MAX);
-    handles.filter_map(|range| names::resolve_name(rows, &text.as_str()[range])).collect()
+pub(super) fn mentioned(rows: &dyn Rows, text: Written<'_>) -> BTreeSet<UserId> {
+    text.handles().take(limits::POST_TOPICS_MAX).filter_map(|handle| names::resolve_name(rows, handle)).collect()
 }

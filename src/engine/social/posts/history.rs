@@ -32,7 +32,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
     let versions = versions.into_iter().rev().map(|(post, edited)| {
         let mut version = current.clone();
         let attachments = post.extension.attachments;
-        version.details.syntax = post.extension.syntax;
+        version.details.syntax =
+            post.extension.syntax.map(|syntax| syntax.min(gaggle_protocol::model::text::Syntax::SecondWithHyphens));
+        version.details.markup = post.extension.markup;
         let federated = post.extension.federated.map(|one| remote::view(view.rows, &current.post_id(), &one));
         version.details.federated = federated.map(Box::new);
         if post.extension.poll.as_deref() != current.details.poll.as_ref().map(|view| &view.poll) {

@@ -7,7 +7,7 @@ use crate::social::viewer::unknown_post;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
-use gaggle_protocol::model::posts::preview::{LinkPreview, first_link};
+use gaggle_protocol::model::posts::preview::{LinkPreview, link_of};
 use gaggle_protocol::model::record::Value;
 
 /// The first link of a post's current text. A direct message has none, because fetching a one-time link would use it up.
@@ -25,7 +25,7 @@ pub(crate) fn of_row(rows: &dyn Rows, author: UserId, post: &PostRow<'_>) -> Opt
     if extension.is_remote() {
         return remote::content(rows, author, post)?.link;
     }
-    first_link(&extension.syntax.unwrap_or_default().parts(text)).map(str::to_owned)
+    link_of(extension.written(text)).map(str::to_owned)
 }
 
 /// Rejects the preview of a link that the post no longer has. It could replace the preview of the current one.

@@ -22,17 +22,18 @@ use crate::social::viewer::{Viewer, consent, unknown_post};
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{PostText, UserId};
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::Interaction;
+use gaggle_protocol::model::media::attachment::{Attachment, are_mixed};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::app::PostApp;
 use gaggle_protocol::model::posts::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::Scope;
-use gaggle_protocol::model::text::{self, Syntax};
+use gaggle_protocol::model::text::{self, Format, Syntax, Written};
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
@@ -48,21 +49,22 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
         profile::default_visibility(cx.view(), cx.user).max(inherited).unwrap_or_default()
     });
-    let audience = visibility.is_restricted().then(|| audience(cx, request, visibility, recipients)).transpose()?;
+    let mut post = stored(request, visibility);
+    let audience =
+        visibility.is_restricted().then(|| audience(cx, request, &post, visibility, recipients)).transpose()?;
     if audience.is_none() && !request.to.is_empty() {
         return Err(bad_request("only a private or direct post has recipients: set its visibility"));
     }
-    let has_restricted_parent =
+
+    post.extension.members_only = (audience.is_none() && is_for_members(cx, request)).then_some(true);
+    post.extension.audience = audience;
+    post.extension.has_restricted_parent =
         request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
-    let mut post = stored(
-        request,
-        visibility,
-        build!(PostExtension { audience, has_restricted_parent, ..PostExtension::default() }),
-    );
     post.extension.created = request.created;
-    post.extension.federated = federated::of_new(cx, request)?;
+    post.extension.federated = federated::of_new(cx, request, &post)?;
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post, cx.text_limit())?;
+    check_attachments(cx, post.extension.attachments.as_deref().unwrap_or_default(), &[])?;
     post.check(cx.user).map_err(bad_request)?;
     if cx.is_remote() {
         // The post exists on its server in any case, and its text links to what it quotes.
@@ -79,6 +81,41 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     post.extension.app = request.app.as_ref().map(|app| Box::new(PostApp::new(&app.name, app.website.as_deref())));
     post.media_files().try_for_each(|files| uploads::check_attachable(cx, files))?;
     Ok(post)
+}
+
+/// Whether a new post is for members only. One that replies to or quotes such a post would reveal it, and so is too.
+fn is_for_members(cx: Context<'_>, request: &NewPost) -> bool {
+    let inherits = || request.reply_to.iter().chain(&request.quote).any(|other| posts::is_for_members(cx.rows, other));
+    !cx.is_remote()
+        && (request.members_only == Some(true) || (cx.version >= capability::NARROW_AUDIENCES && inherits()))
+}
+
+/// Rejects more attachments than the site allows, and a video or audio file that is not alone. A post may keep those that it
+/// had `before`, and an imported or scheduled one was written under the rules of its own time.
+pub(super) fn check_attachments(
+    cx: Context<'_>,
+    attachments: &[Attachment],
+    before: &[Attachment],
+) -> Result<(), Refusal> {
+    if cx.is_import() || cx.is_job() {
+        return Ok(());
+    }
+    check_attachment_count(cx, attachments.len(), before.len())?;
+    if are_mixed(attachments) && !are_mixed(before) {
+        return Err(bad_request("a video or audio file must be the only attachment of its post"));
+    }
+    Ok(())
+}
+
+/// Rejects a number of attachments that is above both the site's limit and the number that the post had.
+pub(crate) fn check_attachment_count(cx: Context<'_>, count: usize, before: usize) -> Result<(), Refusal> {
+    let default = limits::POST_ATTACHMENTS_MAX;
+    let max = cx.widened(default, cx.site.settings.attachments.unwrap_or(default));
+    if count > max.max(before) {
+        Err(bad_request(format!("a post can have at most {max} attachments")))
+    } else {
+        Ok(())
+    }
 }
 
 /// Rejects a restricted post that stays on the site although it has a recipient elsewhere, who would get nothing.
@@ -144,6 +181,7 @@ fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) 
 fn audience(
     cx: Context<'_>,
     request: &NewPost,
+    post: &Post,
     visibility: Visibility,
     mut recipients: BTreeSet<UserId>,
 ) -> Result<Audience, Refusal> {
@@ -162,7 +200,7 @@ fn audience(
     }
     // A mention in an imported text may name another account by now.
     if !cx.is_import() && !cx.is_remote() && request.created.is_none() {
-        recipients.extend(mentioned(cx.rows, parent, &request.text));
+        recipients.extend(mentioned(cx.rows, parent, post.written()));
     }
     recipients.remove(&cx.user);
     if recipients.len() > max {
@@ -171,32 +209,37 @@ fn audience(
     Ok(Audience::from_parts(visibility, recipients.into_iter().collect()))
 }
 
-fn stored(request: &NewPost, visibility: Visibility, extension: PostExtension) -> Post {
-    let text = request.text.clone();
+/// The post of a request, without what depends on the store.
+fn stored(request: &NewPost, visibility: Visibility) -> Post {
+    let (text, markup) = Format::of(request.is_markdown).render(&request.text);
     let reply_to = request.reply_to.clone();
     let attachments = request.attachments.clone().filter(|attachments| !attachments.is_empty());
-    let extension = build!(PostExtension { attachments, ..extension });
     let poll = request.poll.clone();
     let quote = request.quote.clone();
     let quote_policy = request.quote_policy;
-    let extension = build!(PostExtension { poll, quote, quote_policy, ..extension });
+    let extension =
+        build!(PostExtension { attachments, poll, quote, quote_policy, markup, ..PostExtension::default() });
     build!(Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) })
 }
 
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
     let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
-    let federated = federated::earlier(cx, request);
-    let first = posts::find(cx.rows, &PostId { author: cx.user, request: cx.id.clone() });
+    let id = PostId { author: cx.user, request: cx.id.clone() };
+    let plain = stored(request, Visibility::Public);
+    let federated = federated::earlier(cx, request, &plain);
+    let first = posts::find(cx.rows, &id);
+    let members_only = (request.members_only == Some(true) || posts::is_for_members(cx.rows, &id)).then_some(true);
     let app = first.map_or(request.app.clone(), |(_, row)| PostRow::decode(&row)?.extension.app);
     let candidates = |visibility, audience: Option<Audience>| {
         let extension = |(has_restricted_parent, syntax)| {
             build!(PostExtension {
+                members_only: members_only.filter(|_| audience.is_none()),
                 audience: audience.clone(),
                 app: app.clone(),
                 has_restricted_parent,
                 syntax,
-                ..PostExtension::default()
+                ..plain.extension.clone()
             })
         };
         let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
@@ -213,7 +256,9 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
         marks
             .flat_map(with_federated)
             .flat_map(with_apps)
-            .map(|extension| stored(request, visibility, extension))
+            .map(|extension| {
+                build!(Post { presentation: request.presentation_for(visibility), extension, ..plain.clone() })
+            })
             .collect::<Vec<_>>()
     };
     let Some(audience) = Post::audience_in(subject) else {
@@ -234,8 +279,8 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
 
 /// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster
 /// version.
-pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: &PostText) -> impl Iterator<Item = UserId> {
-    let names: BTreeSet<&str> = Syntax::SecondWithHyphens.mentions(text.as_str()).collect();
+pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: Written<'_>) -> impl Iterator<Item = UserId> {
+    let names: BTreeSet<&str> = text.with_syntax(Syntax::LongNames).mentions().collect();
     names
         .into_iter()
         .filter_map(move |name| namesakes::in_thread(rows, parent, name))
@@ -245,20 +290,29 @@ pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: &PostTex
 /// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or
 /// if older processes remain. A post that is too long for those always does, and then waits for the upgrade.
 pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
-    let text = post.text.as_str();
-    let is_hyphenated_account =
-        |name: &str| (name.ends_with('-') || name.contains("--")) && names::resolve_name(cx.rows, name).is_some();
+    let text = post.written();
+    let is_account = |name: &&str| names::resolve_name(cx.rows, name).is_some();
+    let names = Vec::from_iter(text.with_syntax(Syntax::LongNames).mentions());
+    let is_long = |name: &&str| name.split('~').next().unwrap_or_default().len() > limits::SHORT_NAME_CHARS_MAX;
+    if !cx.is_remote() && names.iter().copied().filter(is_long).any(|name| is_account(&name)) {
+        return Some(Syntax::LongNames);
+    }
+
     // A message for `@ann-` must not reach `ann`, even at a host that does not know `ann-` yet.
+    let is_hyphenated = |name: &&str| name.ends_with('-') || name.contains("--");
     let keeps_hyphens =
-        post.extension.audience.is_some() || Syntax::SecondWithHyphens.mentions(text).any(is_hyphenated_account);
+        post.extension.audience.is_some() || names.iter().copied().filter(is_hyphenated).any(|name| is_account(&name));
     let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
-    let differs = || cx.version >= capability::TEXT_SYNTAX && syntax.parts(text) != Syntax::First.parts(text);
+    let differs = || {
+        cx.version >= capability::TEXT_SYNTAX
+            && text.with_syntax(syntax).parts() != text.with_syntax(Syntax::First).parts()
+    };
     (post.is_long() || differs()).then_some(syntax)
 }
 
 /// Rejects a text that is too long, or has more mentions and hashtags than are indexed: the last ones would have no effect.
 pub(super) fn check_text(cx: Context<'_>, post: &Post, limit: text::TextLimit) -> Result<(), Refusal> {
-    limit.check(post.text.as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
+    limit.check(post.source().as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
     if cx.version < capability::LONG_TEXTS && !cx.is_import() && post.is_large() {
         return Err(bad_request(
             "the text and the descriptions of the attachments are too long together until all hosts are upgraded: shorten one of them",

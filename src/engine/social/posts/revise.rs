@@ -26,12 +26,13 @@ use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
 use gaggle_protocol::model::requests::query::Scope;
-use gaggle_protocol::model::text::start_of_long;
+use gaggle_protocol::model::text::{Markup, start_of_long};
 
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {
     let row = RequestRow::<Payload>::get(cx.rows, post.author, &post.request).filter(|_| post.author == cx.user)?;
     let is_shared = change.federated.is_some();
+    let is_markdown = change.is_markdown;
     let change = &change.requested();
     let is_done = |known: &&KnownRevision<Change>| {
         let is_retry = known.request == *cx.id && known.change.requested() == *change;
@@ -40,7 +41,7 @@ pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revis
     row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| {
         // An edit that only lets a post leave the site is a change too.
         let starts_federating = is_shared && remote::federated(cx.rows, post).is_none();
-        unchanged_since(cx, row, change).filter(|_| !starts_federating)
+        unchanged_since(cx, row, &build!(Change { is_markdown, ..change.clone() })).filter(|_| !starts_federating)
     })
 }
 
@@ -56,8 +57,21 @@ fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -
     let row = row.with_payload(cx.rows, cx.user);
     let Payload::Post(now) = row.effect()? else { return None };
     let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;
-    let change = build!(Change { syntax: now.extension.syntax, ..change.clone() });
+    let change = build!(Change { syntax: now.extension.syntax, ..rendered(cx, change, &now) });
     (now.clone().revised(&change) == now && cx.held.holds(last.id())).then(|| last.clone())
+}
+
+/// A requested change with the text that readers see. It keeps the format of its post unless it names one, as each line of an
+/// import does.
+fn rendered(cx: Context<'_>, requested: &Change, before: &Post) -> Change {
+    let mut change = requested.requested();
+    let is_markdown = requested.is_markdown.unwrap_or(before.extension.markup.is_some() && !cx.is_import());
+    if let Some(source) = change.text.take_if(|_| is_markdown) {
+        let (text, markup) = Markup::render(&source);
+        change.text = Some(text);
+        change.markup = markup;
+    }
+    change
 }
 
 /// Admits an edit or a delete, and adds what the indexes need to know about it.
@@ -81,11 +95,12 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     if sees_only_start && !change.is_delete() && !cx.is_import() && start_of_long(before.text.as_str(), "").is_some() {
         return Err(bad_request("this client gets only the start of a long post, and would cut it: upgrade it"));
     }
-    let mut change = change.requested();
+    let mut change = rendered(cx, change, &before);
     let is_upgraded = cx.version >= capability::TEXT_SYNTAX;
     if change.is_delete() {
         change.parent = before.reply_to.filter(|_| is_upgraded);
         change.federated = None;
+        change.members_only = before.extension.members_only;
         let guests = before.extension.audience.and_then(|audience| audience.guests);
         change.notifies = guests.map(|all| all.into_iter().take(limits::POST_TOPICS_MAX).collect());
     } else {
@@ -115,12 +130,12 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
         return Err(Refusal::new(ErrorCode::IdReused, message));
     }
     let edits = row.revisions.len();
-    if edits >= limits::POST_EDITS_MAX {
+    if edits >= cx.widened(limits::POST_EDITS_MAX, limits::WIDE_EDITS_MAX) {
         return Err(bad_request(format!(
             "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
         )));
     }
-    let max = limits::EDIT_HISTORY_BYTES_MAX / cx.texts.hosts.max(1);
+    let max = limits::EDIT_HISTORY_BYTES_MAX / cx.site.hosts.max(1);
     if convert::encode(&(&row.revisions, change)).len() > max {
         return Err(bad_request(format!(
             "the edits of the post {id} can have {max} bytes in all: delete it and write a new one"
@@ -131,7 +146,9 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
 
 /// Rejects the result of an edit.
 fn check_edit(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
-    publish::check_text(cx, after, cx.text_limit().for_edit_of(before.text.as_str(), before.warning()))?;
+    publish::check_text(cx, after, cx.text_limit().for_edit_of(before.source().as_str(), before.warning()))?;
+    let [had, has] = [before, after].map(|post| post.extension.attachments.as_deref().unwrap_or_default());
+    publish::check_attachments(cx, has, had)?;
     after.check(cx.user).map_err(bad_request)?;
     let mut added = after.media_files().filter(|files| before.media_files().all(|held| held != *files));
     added.try_for_each(|files| uploads::check_attachable(cx, files))?;
@@ -172,10 +189,10 @@ fn check_mentions(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Re
     let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import() && !cx.is_remote()) else {
         return Ok(());
     };
-    let known: BTreeSet<UserId> = publish::mentioned(cx.rows, before.reply_to.as_ref(), &before.text)
+    let known: BTreeSet<UserId> = publish::mentioned(cx.rows, before.reply_to.as_ref(), before.written())
         .chain(audience.recipients.iter().copied())
         .collect();
-    match publish::mentioned(cx.rows, before.reply_to.as_ref(), &after.text)
+    match publish::mentioned(cx.rows, before.reply_to.as_ref(), after.written())
         .find(|user| *user != cx.user && !known.contains(user))
     {
         Some(user) => {

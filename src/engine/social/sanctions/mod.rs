@@ -23,6 +23,9 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("silence", "silenced")
         .flags(&[ForModerators, Sanction, KeepsHistory])
         .repeats(changes_causes),
+    declare(Collection::Disabled, Account, Toggle, Operators, Private)
+        .verb("disable", "disabled")
+        .flags(&[ForModerators, Sanction]),
     declare(Collection::Remove, Post, Toggle, Operators, Public)
         .verb("remove", "removed")
         .flags(&[ForModerators])

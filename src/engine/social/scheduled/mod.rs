@@ -19,7 +19,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(
         Collection::ScheduledPost,
         Id,
-        long::<ScheduledPost, { limits::LARGE_BODY_BYTES_MAX }>(),
+        long::<ScheduledPost, { limits::WIDE_BODY_BYTES_MAX }>(),
         Owner(ANY),
         Private,
     )
@@ -65,13 +65,14 @@ fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         return check_due(cx, key);
     }
     let Value::Typed(bytes) = value else { return Ok(()) };
-    if let Some(ScheduledPost { post, .. }) = value.get() {
+    if let Some(ScheduledPost { post, media, .. }) = value.get() {
         // A post that is only moved may be from before a lower limit.
         let stored = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>();
         if stored.is_none_or(|stored| stored.post != post) {
             let warning = post.presentation.as_ref().and_then(|options| options.warning.as_ref());
             let checked = cx.text_limit().check(post.text.as_str(), warning.map_or("", |text| text.as_str()));
             checked.map_err(|error| bad_request(error.to_string()))?;
+            publish::check_attachment_count(cx, media.len(), 0)?;
         }
         // A gateway leaves the visibility open only for a reply to a restricted post.
         publish::check_embeds(cx, &post, post.visibility.unwrap_or(Visibility::Private))?;

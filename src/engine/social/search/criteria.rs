@@ -17,7 +17,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::text::{self, Part};
+use gaggle_protocol::model::text::{self};
 
 /// A stored post that is being tested.
 pub(super) struct Candidate<'a> {
@@ -111,7 +111,6 @@ impl Candidate<'_> {
     fn has(&self, viewer: &Viewer<'_>, property: &Property) -> bool {
         let PostRow { text, reply_to, presentation, extension, .. } = &self.post;
         let options = presentation.as_deref();
-        let parts = || extension.syntax.unwrap_or_default().parts(text);
         match property {
             Property::Media(kind) => {
                 let remote = remote::content(viewer.view.rows, self.author, &self.post).unwrap_or_default().media;
@@ -119,7 +118,7 @@ impl Candidate<'_> {
                     || remote.iter().any(|one| kind.is_none_or(|kind| kind == one.kind))
             }
             Property::Poll => extension.poll.is_some(),
-            Property::Link => parts().iter().any(|part| matches!(part, Part::Link(_))),
+            Property::Link => extension.written(text).first_link().is_some(),
             Property::Card => links::of_row(viewer.view.rows, self.author, &self.post)
                 .and_then(|link| embeds::link_preview(viewer.view.rows, &self.id(), &link))
                 .is_some(),
@@ -146,7 +145,7 @@ impl Candidate<'_> {
         let me = viewer.user;
         let extension = &self.post.extension;
         let key = RecordKey::Post(self.id());
-        let mut mentions = extension.syntax.unwrap_or_default().mentions(self.post.text);
+        let mut mentions = extension.written(self.post.text).mentions();
         self.author == me
             || extension.audience.as_ref().is_some_and(|audience| audience.recipients.contains(&me))
             || mentions.any(|name| names::resolve_name(view.rows, name) == Some(me))

@@ -22,7 +22,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 /// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.
 pub(crate) fn read(view: View<'_>) -> SitePictures {
     let icon = files(view, Collection::SiteIcon, &RecordKey::Own);
-    SitePictures { icon, emoji: emoji(view).take(limits::EMOJI_MAX).collect() }
+    SitePictures { icon, emoji: emoji(view).take(limits::WIDE_EMOJI_MAX).collect() }
 }
 
 /// Only the site's documents may be long, because one response holds all settings.
@@ -38,8 +38,9 @@ fn check_setting(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
 fn check_emoji(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let (RecordKey::Tag(name), Value::Typed(_)) = (&record.key, &record.value) else { return Ok(()) };
     shortcode(name.as_str()).map_err(bad_request)?;
-    if emoji(cx.view()).filter(|(other, _)| other != name.as_str()).count() >= limits::EMOJI_MAX {
-        return Err(bad_request(format!("a site can have at most {} emoji: remove one first", limits::EMOJI_MAX)));
+    let max = cx.widened(limits::EMOJI_MAX, limits::WIDE_EMOJI_MAX);
+    if emoji(cx.view()).filter(|(other, _)| other != name.as_str()).count() >= max {
+        return Err(bad_request(format!("a site can have at most {max} emoji: remove one first")));
     }
     Ok(())
 }

@@ -26,6 +26,7 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, lists, posts, records};
+use crate::social::viewer::web_visibility;
 use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer, reach};
 use crate::social::{notifications, repair_notices, timelines};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
@@ -272,7 +273,8 @@ impl<'a> Walk<'a> {
         let before = given_id::among(self.view.rows, &post.post_id(), &passed);
         let lost = before.map(|before| if before == now { entry.hlc } else { before }).filter(|lost| *lost != now);
         for (slot, created) in apps.iter().filter_map(|slot| Some((*slot, lost?))) {
-            if self.viewers.get(slot).may_know(entry.user, post.details().audience.as_ref()) {
+            let viewer = self.viewers.get(slot);
+            if viewer.may_know(entry.user, post.details().audience.as_ref()) && viewer.admits_post(&post.post_id()) {
                 self.emit(slot, StreamEvent::new_gone(created, VersionVector::new()));
             }
         }
@@ -352,7 +354,8 @@ impl<'a> Walk<'a> {
         let before = self.delivered;
         let audience = posts::audience(self.view.rows, post);
         for slot in listening(&listeners, at).chain(self.lists_with(by)) {
-            if self.viewers.get(slot).may_know(post.author, audience.as_ref()) {
+            let viewer = self.viewers.get(slot);
+            if viewer.may_know(post.author, audience.as_ref()) && viewer.admits_post(post) {
                 self.emit(slot, StreamEvent::new_gone(at.hlc, VersionVector::new()));
             }
         }
@@ -403,10 +406,16 @@ impl<'a> Walk<'a> {
     }
 
     /// The streams whose viewer may know of a post with this audience.
-    fn knowing(&self, author: UserId, audience: Option<&Audience>) -> Vec<Slot> {
-        let Some(restricted) = audience else { return self.subscribers.all.keys().copied().collect() };
-        let mut slots = self.subscribers.audience(self.view.rows, author, restricted);
-        slots.retain(|slot| self.viewers.get(*slot).may_know(author, audience));
+    fn knowing(&self, post: &PostId, audience: Option<&Audience>) -> Vec<Slot> {
+        let rows = self.view.rows;
+        let Some(restricted) = audience else {
+            let is_open =
+                web_visibility(self.view, post.author) == Default::default() && !posts::is_for_members(rows, post);
+            let all = self.subscribers.all.keys().copied();
+            return all.filter(|slot| is_open || self.viewers.get(*slot).admits_post(post)).collect();
+        };
+        let mut slots = self.subscribers.audience(rows, post.author, restricted);
+        slots.retain(|slot| self.viewers.get(*slot).may_know(post.author, audience));
         slots
     }
 
@@ -416,7 +425,7 @@ impl<'a> Walk<'a> {
         for post in deleted {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
-            for slot in self.knowing(post.author, posts::audience_of(&row).as_ref()) {
+            for slot in self.knowing(post, posts::audience_of(&row).as_ref()) {
                 self.emit(slot, StreamEvent::new_deleted(post.clone(), first.hlc, VersionVector::new()));
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {

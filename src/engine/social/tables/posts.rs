@@ -107,6 +107,16 @@ pub(crate) fn audience_of(row: &RequestRow<Payload>) -> Option<Audience> {
     Some(audience)
 }
 
+/// Whether a post is for members only, or was until its deletion.
+pub(crate) fn is_for_members(rows: &dyn Rows, post: &PostId) -> bool {
+    match find(rows, post) {
+        Some((_, row)) => PostRow::decode(&row).is_some_and(|row| row.extension.members_only.is_some()),
+        None => {
+            request(rows, post).is_some_and(|row| row.revisions.iter().any(|known| known.change.members_only.is_some()))
+        }
+    }
+}
+
 /// The audience of the parent of a reply. A restricted parent that retention has forgotten has an audience of nobody.
 pub(crate) fn parent_audience(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Audience> {
     match request(rows, parent) {
@@ -123,7 +133,7 @@ pub fn find(rows: &dyn Rows, post: &PostId) -> Option<(Timestamp, Vec<u8>)> {
 
 /// The lists of the mentions and hashtags in a post's text. A name in a remote post means an account of that server.
 pub fn named(post: &Post) -> impl Iterator<Item = Topic> {
-    post.extension.syntax.unwrap_or_default().parts(post.text.as_str()).into_iter().filter_map(|part| match part {
+    post.written().parts().into_iter().filter_map(|part| match part {
         Part::Mention(_) if post.extension.is_remote() => None,
         Part::Hashtag(tag) => Some(Topic::Hashtag(Hashtag::fold(tag))),
         Part::Mention(name) => Some(Topic::Mention(name[1..].to_ascii_lowercase())),
@@ -135,6 +145,7 @@ pub fn named(post: &Post) -> impl Iterator<Item = Topic> {
 pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     let mut topics = vec![Topic::By(author)];
     topics.extend(post.extension.created.map(|_| Topic::Imported(author)));
+    topics.extend(post.extension.members_only.map(|_| Topic::MembersOnly(author)));
     match &post.extension.audience {
         None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
         Some(audience) => {
@@ -255,7 +266,7 @@ fn tally(rows: &dyn Rows, key: &[u8]) -> u64 {
     rows.get(Table::Meta, key).and_then(|row| rows::decode(&row)).unwrap_or(0)
 }
 
-/// The number of followers-only and direct posts.
+/// The number of followers-only and direct posts, and of those for members only.
 pub(crate) fn restricted_count(rows: &dyn Rows) -> u64 {
     tally(rows, RESTRICTED)
 }
@@ -268,7 +279,7 @@ pub(crate) fn remote_count(rows: &dyn Rows) -> u64 {
 /// Keeps the local tallies of restricted and remote posts, so that the site's total can omit them without a scan.
 pub(super) fn count(rows: &mut Digested<'_>, payload: &Payload, change: i64) {
     let Payload::Post(Post { extension, .. }) = payload else { return };
-    let is_restricted = extension.audience.is_some();
+    let is_restricted = extension.audience.is_some() || extension.members_only.is_some();
     let remote = extension.is_remote().then_some(REMOTE[usize::from(is_restricted)]);
     for key in is_restricted.then_some(RESTRICTED).into_iter().chain(remote) {
         rows.put(Table::Meta, key, &rows::encode(&tally(rows, key).saturating_add_signed(change)));

@@ -128,9 +128,9 @@ pub(crate) fn state(rows: &dyn Rows, post: &PostId) -> RemoteState {
     activity_id::parse(&post.request).and_then(stored).unwrap_or_default()
 }
 
-/// Whether a boost is only for its account's followers. Only other servers have such boosts.
+/// Whether a boost is only for its account's followers.
 pub(crate) fn is_boost_restricted(rows: &dyn Rows, by: UserId, post: &RecordKey) -> bool {
-    is_private(value(rows, by, Collection::BoostVisibility, post)) && names::is_remote(rows, by)
+    is_private(value(rows, by, Collection::BoostVisibility, post))
 }
 
 /// Whether the visibility of a boost is followers-only.

@@ -140,8 +140,11 @@ impl payload::Payload for Payload {
     fn since(&self) -> u16 {
         match self {
             Self::Register(register) if is_remote_key(&register.key) => capability::FEDERATION,
+            Self::Register(register) if register.name.as_str().len() > gaggle_base::limits::SHORT_NAME_CHARS_MAX => {
+                capability::WIDE_LIMITS
+            }
             Self::Register(_) => 0,
-            Self::Post(post) if post.is_large() => capability::LONG_TEXTS,
+            Self::Post(post) if post.is_large() => post.extension.since().max(capability::LONG_TEXTS),
             Self::Post(post) => post.extension.since(),
             Self::Record(Record { collection: Collection::Cutoff, .. })
                 if matches!(self.cutoff_scope(), Some(Scope::Entries(_))) =>

@@ -15,6 +15,8 @@ use gaggle_protocol::model::posts::post::{ConversationId, PostId};
 pub(super) const BY: u8 = 0;
 /// The first byte of the keys of all [`Topic::Imported`].
 pub(crate) const IMPORTED: u8 = 90;
+/// The first byte of the keys of all [`Topic::MembersOnly`].
+pub(crate) const MEMBERS_ONLY: u8 = 60;
 
 /// Identifies a list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +25,8 @@ pub enum Topic {
     By(UserId),
     /// An account's posts that have kept their time in an import.
     Imported(UserId),
+    /// An account's posts for members only.
+    MembersOnly(UserId),
     /// An account's toggles about posts in one collection, such as its bookmarks.
     Marked(UserId, Collection),
     /// What notifies an account, except mentions in the first version of an unrestricted post.
@@ -70,6 +74,7 @@ impl Topic {
         match self {
             Self::By(user) => keys::join([&[BY], &user.0]),
             Self::Imported(user) => keys::join([&[IMPORTED], &user.0]),
+            Self::MembersOnly(user) => keys::join([&[MEMBERS_ONLY], &user.0]),
             Self::Marked(user, collection) => keys::join([&[1], &user.0, &[*collection as u8]]),
             Self::Inbox(user) => keys::join([&[2], &user.0]),
             Self::RepliesTo(post) => keys::join([&[3], &post.key()]),

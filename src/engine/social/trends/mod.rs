@@ -26,7 +26,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::social::timelines::Capacity;
-use crate::social::viewer::{Filter, Interests, Reader, Viewer, embeds};
+use crate::social::viewer::{Admitted, Filter, Interests, Reader, Viewer, embeds};
 use best_first::best_first;
 use gaggle_base::build;
 use gaggle_base::convert::to_usize;
@@ -35,7 +35,6 @@ use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, key_of};
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
 
@@ -72,7 +71,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, kind: TrendKind, now: Wall, offset: u32,
 
 /// The same with rejected items. It is read anonymously, so that an author cannot hide from staff by blocking them.
 pub(crate) fn read_for_staff(view: View<'_>, kind: TrendKind, now: Wall, offset: u32, limit: u32) -> QueryResponse {
-    page(&Viewer::new(view, UserId::NOBODY, Scope::All), Rejected::Included, kind, now, offset, limit)
+    page(&Viewer::any(view, Admitted::Member), Rejected::Included, kind, now, offset, limit)
 }
 
 /// The hashes of rejected trends among those of one page.
@@ -149,7 +148,10 @@ impl Week<'_, '_> {
     }
 
     fn sees(&self, author: UserId) -> bool {
-        !self.interests.hides(author) && !self.interests.is_limited(author) && !self.viewer.is_blocked_by(author)
+        !self.interests.hides(author)
+            && !self.interests.is_limited(author)
+            && !self.viewer.is_blocked_by(author)
+            && self.viewer.admits_author(author)
     }
 
     fn shows(&self, hash: UserId) -> bool {
@@ -207,8 +209,20 @@ impl Week<'_, '_> {
 
     /// Each day with the numbers of posts and authors that used a name.
     fn usage(&self, name: UserId) -> Vec<(u16, [u32; 2])> {
-        let counts = |day| self.derived.counts(Index::Usage(self.kind, day, name), [Count::Posts, Count::Authors]);
-        self.days.iter().map(|day| (*day, counts(*day))).collect()
+        self.days.iter().map(|day| (*day, self.usage_on(*day, name))).collect()
+    }
+
+    fn usage_on(&self, day: u16, name: UserId) -> [u32; 2] {
+        let [mut posts, mut authors] =
+            self.derived.counts(Index::Usage(self.kind, day, name), [Count::Posts, Count::Authors]);
+        if self.viewer.admitted() == Admitted::Anonymous {
+            let uses = Index::Uses(self.kind, day, name);
+            for hidden in self.derived.ids(uses).filter(|author| !self.viewer.admits_author(*author)) {
+                posts = posts.saturating_sub(self.derived.number(uses, &hidden.0));
+                authors = authors.saturating_sub(1);
+            }
+        }
+        [posts, authors]
     }
 
     /// The trend of a name, if the viewer sees enough of its authors. Its text comes only from posts that the viewer sees.

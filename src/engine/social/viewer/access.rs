@@ -3,6 +3,7 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
+use super::outsiders::Admitted;
 use super::preferences::Preferences;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
@@ -22,7 +23,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::poll::Vote;
 use gaggle_protocol::model::posts::post::Post;
-use gaggle_protocol::model::posts::post::{Audience, ConversationId, PostExtension, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{Audience, ConversationId, PostExtension, PostId, Presentation, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::Scope;
@@ -54,6 +55,7 @@ pub struct Viewer<'a> {
     pub preferences: Preferences<'a>,
     /// Whether audiences do not apply.
     is_moderating: bool,
+    admitted: OnceCell<Admitted>,
     /// Whether each account that was looked up blocks the viewer; `None` if nobody does.
     blocked_by: OnceCell<Option<RefCell<BTreeMap<UserId, bool>>>>,
     /// Whether the host has any restricted post.
@@ -77,6 +79,7 @@ impl<'a> Viewer<'a> {
             scope,
             preferences: Preferences::new(view, user),
             is_moderating: false,
+            admitted: OnceCell::new(),
             blocked_by,
             has_restricted,
             follows,
@@ -85,6 +88,20 @@ impl<'a> Viewer<'a> {
             has_written_in: RefCell::default(),
             held_waves: OnceCell::new(),
         }
+    }
+
+    /// A reader without an account, who gets no restricted posts, and these of the others.
+    pub(crate) fn any(view: View<'a>, admitted: Admitted) -> Self {
+        Self { admitted: admitted.into(), ..Self::new(view, UserId::NOBODY, Scope::Unrestricted) }
+    }
+
+    /// Which of the posts without an audience it may see.
+    pub(crate) fn admitted(&self) -> Admitted {
+        *self.admitted.get_or_init(|| match (self.is_moderating, self.scope) {
+            (true, Scope::All) => Admitted::Member,
+            (true, _) => Admitted::Federated,
+            (false, _) => Admitted::of(self.view, self.user, self.scope),
+        })
     }
 
     /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
@@ -138,7 +155,7 @@ impl<'a> Viewer<'a> {
 
     /// [`Self::may_know`] for a post by its id, also a deleted one.
     pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
-        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref())
+        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref()) && self.admits_post(post)
     }
 
     /// [`Self::may_know_post`], but false for a post that this host lacks or has forgotten: it may have been restricted.
@@ -148,6 +165,9 @@ impl<'a> Viewer<'a> {
 
     /// [`Self::may_know`] for a listed post. Its subject decides without a lookup, but lacks the guests of a remote one.
     pub(crate) fn may_know_listed(&self, post: &Item) -> bool {
+        if post.subject.is_empty() {
+            return self.admits_item(post);
+        }
         self.may_know(post.user, Post::audience_in(&post.subject).as_ref())
             || (names::is_remote(self.view.rows, post.user)
                 && post.row(self.view.rows).is_some()
@@ -157,11 +177,15 @@ impl<'a> Viewer<'a> {
     /// [`Self::may_know`] for the parent of a reply.
     pub(crate) fn may_know_parent(&self, parent: &PostId, reply: &PostExtension) -> bool {
         self.may_know(parent.author, posts::parent_audience(self.view.rows, parent, reply).as_ref())
+            && self.admits_post(parent)
     }
 
     /// [`Self::may_know`] for an item of a list. Other items must not move a cursor or count towards a limit.
     pub(crate) fn may_know_item(&self, item: &Item) -> bool {
         let rows = self.view.rows;
+        if !self.admits_item(item) || !self.may_know_as_boost(item) {
+            return false;
+        }
         if !self.has_restricted.get_or_init(|| posts::restricted_count(rows) > 0) {
             return true;
         }
@@ -173,6 +197,15 @@ impl<'a> Viewer<'a> {
         !matches!(key, Some(RecordKey::Post(post)) if !self.may_know_post(&post))
     }
 
+    /// Whether an item is no boost, or one that the viewer may know of.
+    fn may_know_as_boost(&self, item: &Item) -> bool {
+        if item.kind != Kind::Record || Collection::of_key(&item.subject) != Some(Collection::Boost) {
+            return true;
+        }
+        let record = item.row(self.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
+        record.is_none_or(|row| self.may_know_boost(item.user, &row.record.key))
+    }
+
     /// Whether the viewer may read a post with this audience.
     pub(crate) fn may_read(&self, author: UserId, audience: Option<&Audience>) -> bool {
         self.may_know(author, audience) && !self.is_blocked_by(author)
@@ -180,19 +213,29 @@ impl<'a> Viewer<'a> {
 
     /// [`Self::may_read`] for a rendered post, which may be a followers-only boost.
     pub(super) fn may_see(&self, details: &PostDetails) -> bool {
-        let restricted_by =
-            details.boosted_by.as_ref().filter(|_| details.boost_visibility.is_some_and(Visibility::is_restricted));
-        let is_followed = |name: &String| {
-            names::resolve_name(self.view.rows, name).is_some_and(|user| self.scope == Scope::All && self.follows(user))
+        let shows_boost = |name: &String| {
+            let visibility = details.boost_visibility.unwrap_or_default();
+            let needs_check = visibility.is_restricted() || self.admitted() == Admitted::Anonymous;
+            !needs_check
+                || names::resolve_name(self.view.rows, name).is_some_and(|by| self.may_see_boost(by, visibility))
         };
-        self.may_read(details.user, details.audience.as_ref()) && restricted_by.is_none_or(is_followed)
+        self.may_read(details.user, details.audience.as_ref())
+            && self.admits(details.user, details.presentation.as_deref(), details.members_only)
+            && details.boosted_by.as_ref().is_none_or(shows_boost)
     }
 
     /// Whether the viewer may know of an account's boost of a post.
     pub(crate) fn may_know_boost(&self, by: UserId, post: &RecordKey) -> bool {
-        !remote::is_private(self.view.value(by, Collection::BoostVisibility, post))
-            || !names::is_remote(self.view.rows, by)
-            || self.follows(by)
+        let chosen = remote::value(self.view.rows, by, Collection::BoostVisibility, post).into_text();
+        self.may_see_boost(by, chosen.and_then(|name| name.as_str().parse().ok()).unwrap_or_default())
+    }
+
+    fn may_see_boost(&self, by: UserId, visibility: Visibility) -> bool {
+        if visibility.is_restricted() {
+            return self.scope == Scope::All && (by == self.user || self.follows(by));
+        }
+        let options = Presentation { unlisted: visibility == Visibility::Unlisted, ..Presentation::default() };
+        self.admits(by, Some(&options), None)
     }
 
     /// Whether the viewer may quote a post that it may read.

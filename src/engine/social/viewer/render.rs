@@ -17,6 +17,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, remote};
 use gaggle_base::build;
@@ -27,10 +28,11 @@ use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::poll::PollView;
 use gaggle_protocol::model::posts::post::{Audience, PostId, Visibility};
-use gaggle_protocol::model::posts::preview::first_link;
+use gaggle_protocol::model::posts::preview::link_of;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView, Quote, shown_text};
+use gaggle_protocol::model::text::Syntax;
 
 /// The levels of quotes that are rendered. Of the second level, a viewer gets only the state and the timestamp.
 const QUOTE_DEPTH: u8 = 2;
@@ -44,7 +46,9 @@ impl Viewer<'_> {
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
     pub(crate) fn reveal(&self, Rendered { mut post, parent_audience, quoted }: Rendered) -> Option<PostView> {
         let details = &mut post.details;
-        if details.reply_to.take_if(|parent| !self.may_know(parent.author, parent_audience.as_ref())).is_some() {
+        let is_known =
+            |parent: &PostId| self.may_know(parent.author, parent_audience.as_ref()) && self.admits_post(parent);
+        if details.reply_to.take_if(|parent| !is_known(parent)).is_some() {
             details.reply_to_created = None;
         }
         if !self.admit(details) {
@@ -58,6 +62,10 @@ impl Viewer<'_> {
         if let Some(quoted) = quoted {
             details.quote = Some(self.reveal_quote(*quoted));
         }
+
+        post.details.replies = self.recount(post.details.replies, || Topic::RepliesTo(post.post_id()));
+        let quotes = self.recount(post.details.quotes.unwrap_or(0), || Topic::QuotesOf(post.post_id()));
+        post.details.quotes = (quotes > 0).then_some(quotes);
         Some(post)
     }
 
@@ -172,11 +180,9 @@ impl<'a> Renderer<'a> {
         if record.collection == Collection::Boost {
             let details = &mut post.0.details;
             details.boosted_by = Some(self.name(item.user));
-            let chosen = self.view.value(item.user, Collection::BoostVisibility, &record.key).into_text();
+            let chosen = remote::value(rows, item.user, Collection::BoostVisibility, &record.key).into_text();
             let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
-            // Only other servers have followers-only boosts of public posts.
-            let is_allowed = |chosen: &Visibility| !chosen.is_restricted() || names::is_remote(rows, item.user);
-            details.boost_visibility = chosen.filter(|chosen| is_allowed(chosen) && details.audience.is_none());
+            details.boost_visibility = chosen.filter(|_| details.audience.is_none());
         }
         Some(post)
     }
@@ -213,7 +219,9 @@ impl<'a> Renderer<'a> {
             presentation,
             audience: extension.audience,
             attachments: extension.attachments,
-            syntax: extension.syntax,
+            syntax: extension.syntax.map(|syntax| syntax.min(Syntax::SecondWithHyphens)),
+            markup: extension.markup,
+            members_only: extension.members_only,
             app: extension.app,
             poll: extension.poll.map(|poll| Box::new(build!(PollView {
                 ends: poll.end(created.hlc),
@@ -281,7 +289,7 @@ impl<'a> Renderer<'a> {
         }
         let link = match post.details.remote() {
             Some(content) => content.link.as_deref(),
-            None => post.text.contains("://").then(|| first_link(&post.parts())).flatten(),
+            None => (post.is_markdown() || post.text.contains("://")).then(|| link_of(post.written())).flatten(),
         };
         post.details.preview = link.and_then(|link| embeds::link_preview(rows, &id, link)).map(Box::new);
         let details = &mut post.details;

@@ -83,7 +83,7 @@ pub(super) fn features(rows: &dyn Rows, author: UserId, post: &Post) -> Vec<Feat
     let local = post.extension.attachments.iter().flatten().filter_map(|file| file.blurhash.as_deref());
     let pictures =
         content.media.iter().map(|file| file.blurhash.as_deref().unwrap_or(&file.url)).chain(local).collect();
-    let text = &[post.warning(), post.text.as_str()].join(" ");
+    let text = &[post.warning(), &post.written().with_urls()].join(" ");
     let site = remote::site_url(rows).unwrap_or_default();
     Content { text, link: content.link.as_deref(), pictures }.features(&site, |name| is_known_server(rows, name))
 }

@@ -7,13 +7,20 @@ use gaggle_base::build;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::federation::FederationSite;
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
 use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Change, NewPost, Post, PostExtension};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::remote::FederatedView;
 use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::text::{Markup, Syntax};
+use gaggle_protocol::model::users::account::Profile;
+use gaggle_protocol::model::users::admin::AccountFilter;
+use gaggle_protocol::model::users::preferences::WebVisibility;
 
 #[test]
 fn late_acts_and_the_dates_of_remote_edits_have_their_golden_bytes() {
@@ -47,4 +54,35 @@ fn animations_and_the_time_of_a_read_have_their_golden_bytes() {
         sample("ActTerms", Value::of(&build!(ActTerms { read_at: Some(Wall(2)), ..ActTerms::default() }))),
     ];
     check("wire-17-loops.txt", samples);
+}
+
+#[test]
+fn markdown_and_the_narrow_audiences_have_their_golden_bytes() {
+    let (text, markup) = Markup::render(&"**@a** [b](https://c.example/)".parse().unwrap());
+    let yes = Some(true);
+    let syntax = Some(Syntax::LongNames);
+    let extension =
+        build!(PostExtension { markup: markup.clone(), members_only: yes, syntax, ..PostExtension::default() });
+    let change = build!(Change { is_markdown: yes, markup: markup.clone(), members_only: yes, ..Change::default() });
+    let web_visibility = Some(WebVisibility::None);
+    let samples = vec![
+        sample(
+            "NewPost",
+            Value::of(&build!(NewPost { is_markdown: yes, members_only: yes, ..NewPost::new(text.clone()) })),
+        ),
+        sample("Post", Payload::Post(Post::from_parts(text, extension))),
+        sample("Change", Value::of(&change)),
+        sample("PostDetails", Value::of(&build!(PostDetails { markup, members_only: yes, ..PostDetails::default() }))),
+        sample(
+            "Profile",
+            Value::of(&build!(Profile { noindex: yes, web_visibility, disabled: yes, ..Profile::default() })),
+        ),
+        sample("AccountFilter", Value::of(&build!(AccountFilter { is_disabled: yes, ..AccountFilter::default() }))),
+        sample("Collections", [Collection::WebVisibility, Collection::NoIndex, Collection::Disabled]),
+        sample(
+            "FederationSite",
+            Value::of(&FederationSite { url: "u".into(), key: vec![1], handle_domain: Some("d".into()) }),
+        ),
+    ];
+    check("wire-17-formats.txt", samples);
 }

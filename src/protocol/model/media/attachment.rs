@@ -95,15 +95,23 @@ impl Attachment {
             .is_some_and(|text| text.chars().count() > 1_000 || tagged::encode(self).len() > limits::RECORD_BYTES_MAX)
     }
 
+    /// Whether its alt text is too long for a process before version 17.
+    pub(crate) fn has_wide_description(&self) -> bool {
+        self.description.as_ref().is_some_and(|text| {
+            text.chars().count() > limits::DESCRIPTION_CHARS_MAX
+                || tagged::encode(self).len() > limits::ATTACHMENT_BYTES_MAX
+        })
+    }
+
     /// Rejects invalid metadata.
     #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         self.files.check()?;
         let description = self.description.as_deref().unwrap_or_default();
-        if description.chars().count() > limits::DESCRIPTION_CHARS_MAX
-            || tagged::encode(self).len() > limits::ATTACHMENT_BYTES_MAX
+        if description.chars().count() > limits::WIDE_DESCRIPTION_CHARS_MAX
+            || tagged::encode(self).len() > description.len() + limits::ATTACHMENT_BYTES_MAX
         {
-            return Err("the description of an attachment is too long: the limit is 1,500 characters");
+            return Err("the description of an attachment is too long: the limit is 10,000 characters");
         }
         let is_blurhash = |text: &String| {
             text.len() <= BLURHASH_BYTES_MAX
@@ -118,16 +126,17 @@ impl Attachment {
 
 /// Rejects attachments that cannot be in one post.
 pub(crate) fn check_all(attachments: &[Attachment]) -> Result<(), &'static str> {
-    if attachments.len() > limits::POST_ATTACHMENTS_MAX {
-        return Err("a post can have at most 4 attachments");
+    if attachments.len() > limits::WIDE_ATTACHMENTS_MAX {
+        return Err("a post can have at most 16 attachments");
+    }
+    let descriptions = attachments.iter().filter_map(|attachment| attachment.description.as_ref());
+    if descriptions.map(String::len).sum::<usize>() > limits::DESCRIPTIONS_BYTES_MAX {
+        return Err("the descriptions of the attachments are too long together: shorten one of them");
     }
     for (at, attachment) in attachments.iter().enumerate() {
         attachment.check()?;
         if attachment.files.original.is_none() || attachment.processing.is_some() {
             return Err("an attachment has not finished processing: try again in a moment");
-        }
-        if attachments.len() > 1 && attachment.kind() != "image" {
-            return Err("a video or audio file must be the only attachment of its post");
         }
         if attachments[..at].iter().any(|earlier| earlier.files.id == attachment.files.id) {
             return Err("a file is attached twice");
@@ -142,7 +151,14 @@ pub(crate) fn are_large(attachments: &[Attachment], other_bytes: usize) -> bool 
         || tagged::encode(&attachments).len() + other_bytes > limits::POST_BYTES_MAX
 }
 
+/// Whether a video or audio file is not alone among them, as it must be in a new post.
+#[doc(hidden)]
+pub fn are_mixed(attachments: &[Attachment]) -> bool {
+    attachments.len() > 1 && attachments.iter().any(|attachment| attachment.kind() != "image")
+}
+
 /// Whether a process before version 17 rejects these attachments.
-pub(crate) fn has_loop<'a>(attachments: impl IntoIterator<Item = &'a Attachment>) -> bool {
-    attachments.into_iter().any(|attachment| attachment.is_loop.is_some())
+pub(crate) fn need_version_17(attachments: &[Attachment]) -> bool {
+    let is_new = |attachment: &Attachment| attachment.is_loop.is_some() || attachment.has_wide_description();
+    attachments.len() > limits::POST_ATTACHMENTS_MAX || are_mixed(attachments) || attachments.iter().any(is_new)
 }

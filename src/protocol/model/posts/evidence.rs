@@ -37,6 +37,6 @@ pub struct Evidence {
 impl Evidence {
     /// Whether a record may have these bytes as its value.
     pub fn is_valid(bytes: &[u8]) -> bool {
-        bytes.len() <= limits::LARGE_BODY_BYTES_MAX && tagged::decode_exact::<Self>(bytes).is_ok()
+        bytes.len() <= limits::WIDE_BODY_BYTES_MAX && tagged::decode_exact::<Self>(bytes).is_ok()
     }
 }

@@ -9,12 +9,11 @@ pub use super::audience::{Audience, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
 use super::quote::QuotePolicy;
-use crate::model::media::attachment::has_loop;
 use crate::model::media::attachment::{self, Attachment};
 use crate::model::media::files::{MediaFiles, MediaId};
 use crate::model::remote::Federated;
 use crate::model::tagged::{self, positional};
-use crate::model::text::Syntax;
+use crate::model::text::{Markup, Syntax, Written};
 use gaggle_base::convert::join;
 use gaggle_base::id::{Language, PostText, RequestId, UserId, is_word};
 use gaggle_base::limits;
@@ -136,6 +135,13 @@ pub struct NewPost {
     #[n(60)]
     #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
+    /// `Some(true)` if its text is Markdown. Since cluster version 17.
+    #[n(22)]
+    pub is_markdown: Option<bool>,
+    /// `Some(true)` shows a public or unlisted post only to the site's accounts, and keeps any post from other servers.
+    /// Since cluster version 17.
+    #[n(242)]
+    pub members_only: Option<bool>,
 }
 
 impl NewPost {
@@ -155,7 +161,15 @@ impl NewPost {
             local_only: None,
             federated: None,
             app: None,
+            is_markdown: None,
+            members_only: None,
         }
+    }
+
+    /// Whether only a process of version 17 understands it.
+    #[doc(hidden)]
+    pub fn needs_version_17(&self) -> bool {
+        self.is_markdown.is_some() || self.members_only.is_some()
     }
 
     /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
@@ -225,9 +239,22 @@ pub struct PostExtension {
     #[n(60)]
     #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
+    /// Set if it was written in Markdown.
+    #[n(22)]
+    #[doc(hidden)]
+    pub markup: Option<Box<Markup>>,
+    /// `Some(true)` if it has no audience, but only the site's accounts may read it.
+    #[n(242)]
+    pub members_only: Option<bool>,
 }
 
 impl PostExtension {
+    /// The text of its post, with the rules by which that is parsed.
+    #[doc(hidden)]
+    pub fn written<'a>(&'a self, text: &'a str) -> Written<'a> {
+        Written { text, syntax: self.syntax.unwrap_or_default(), markup: self.markup.as_deref() }
+    }
+
     /// Whether another server wrote the post.
     #[doc(hidden)]
     pub fn is_remote(&self) -> bool {
@@ -245,8 +272,10 @@ impl PostExtension {
     pub fn since(&self) -> u16 {
         let has_exclusions = self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some());
         let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
+        let is_new = self.markup.is_some() || self.members_only.is_some() || self.syntax == Some(Syntax::LongNames);
         let versions = [
-            has_loop(self.attachments.iter().flatten()).then_some(limits::VERSION_17),
+            (is_new || attachment::need_version_17(self.attachments.as_deref().unwrap_or_default()))
+                .then_some(limits::VERSION_17),
             self.app.is_some().then_some(limits::VERSION_16),
             self.federated.as_deref().map(Federated::since),
             has_exclusions.then_some(limits::VERSION_10),
@@ -278,6 +307,17 @@ impl Post {
         (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Audience::NOBODY))
     }
 
+    /// Its text, with the rules by which that is parsed.
+    #[doc(hidden)]
+    pub fn written(&self) -> Written<'_> {
+        self.extension.written(self.text.as_str())
+    }
+
+    /// Its text as its author has written it.
+    pub fn source(&self) -> &PostText {
+        self.extension.markup.as_ref().map_or(&self.text, |markup| &markup.source)
+    }
+
     /// Its content warning; empty if it has none.
     #[doc(hidden)]
     pub fn warning(&self) -> &str {
@@ -296,7 +336,8 @@ impl Post {
         if self.is_long() {
             check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
         }
-        let PostExtension { attachments, poll, audience, .. } = &self.extension;
+        let PostExtension { attachments, poll, audience, markup, .. } = &self.extension;
+        check_markup(&self.text, self.presentation.as_deref(), markup.as_deref())?;
         poll.as_deref().map_or(Ok(()), Poll::check)?;
         attachment::check_all(attachments.as_deref().unwrap_or_default())?;
         audience.as_ref().map_or(Ok(()), |audience| audience.check(author))
@@ -356,6 +397,7 @@ impl Post {
             audience.exclusions = change.exclusions.or(audience.exclusions);
         }
         self.extension.syntax = change.syntax;
+        self.extension.markup.clone_from(&change.markup);
         self.extension.federated = change.federated.clone().or(self.extension.federated);
         let text = change.text.clone().unwrap_or(self.text);
         Self { text, presentation: change.presentation.clone().or(self.presentation), ..self }
@@ -372,6 +414,16 @@ fn check_long(
     let has_long_warning = presentation.and_then(|options| options.warning.as_ref()).is_some_and(PostText::is_long);
     let fits = syntax.is_some() && !has_long_warning && text_bytes(text, presentation) <= limits::LONG_TEXT_BYTES_MAX;
     if fits { Ok(()) } else { Err("the text and its warning are too long together") }
+}
+
+/// Rejects a post in Markdown that no entry may hold.
+fn check_markup(
+    text: &PostText,
+    presentation: Option<&Presentation>,
+    markup: Option<&Markup>,
+) -> Result<(), &'static str> {
+    let bytes = text_bytes(text, presentation) + markup.map_or(0, Markup::content_bytes);
+    if bytes <= limits::MARKUP_BYTES_MAX { Ok(()) } else { Err("the text and its formatting are too long together") }
 }
 
 /// The bytes of a text and its content warning.
@@ -443,6 +495,17 @@ pub struct Change {
     #[n(240)]
     #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
+    /// Whether the new text is Markdown; `None` keeps the post's format. No entry has this field. Since version 17.
+    #[n(24)]
+    pub is_markdown: Option<bool>,
+    /// What admission has made of a new text in Markdown.
+    #[n(23)]
+    #[doc(hidden)]
+    pub markup: Option<Box<Markup>>,
+    /// Set in the delete of a post for members only, so that nobody else learns of that.
+    #[n(242)]
+    #[doc(hidden)]
+    pub members_only: Option<bool>,
 }
 
 impl Change {
@@ -461,6 +524,10 @@ impl Change {
     #[doc(hidden)]
     pub fn requested(&self) -> Self {
         Self {
+            text: self.markup.as_ref().map_or_else(|| self.text.clone(), |markup| Some(markup.source.clone())),
+            is_markdown: None,
+            markup: None,
+            members_only: None,
             redraft: None,
             sees_only_start: None,
             syntax: None,
@@ -473,10 +540,18 @@ impl Change {
         }
     }
 
+    fn needs_version_17(&self) -> bool {
+        let has_new_field = self.is_markdown.is_some() || self.markup.is_some() || self.members_only.is_some();
+        has_new_field
+            || self.syntax == Some(Syntax::LongNames)
+            || attachment::need_version_17(self.attachments.as_deref().unwrap_or_default())
+    }
+
     /// Whether it has a field that the version 1 format lacks.
     fn is_tagged(&self) -> bool {
         let is_added = self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some();
         is_added
+            || self.needs_version_17()
             || self.audience.is_some()
             || self.exclusions.is_some()
             || self.attachments.is_some()
@@ -487,7 +562,7 @@ impl Change {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        if has_loop(self.attachments.iter().flatten()) {
+        if self.needs_version_17() {
             return limits::VERSION_17;
         }
         if self.is_large() {
@@ -521,6 +596,9 @@ impl Change {
         // The first release accepted an edit whose text and warning were each within the limit.
         if let Some(text) = self.text.as_ref().filter(|text| text.is_long() || self.syntax.is_some()) {
             check_long(text, self.presentation.as_deref(), self.syntax)?;
+        }
+        if let Some(text) = &self.text {
+            check_markup(text, self.presentation.as_deref(), self.markup.as_deref())?;
         }
         if self.attachments.is_none() && self.poll.is_none() {
             return Ok(());
@@ -580,6 +658,12 @@ struct ReadableChange {
     exclusions: Option<UserId>,
     #[serde(skip)]
     federated: Option<Box<Federated>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    is_markdown: Option<bool>,
+    #[serde(skip)]
+    markup: Option<Box<Markup>>,
+    #[serde(skip)]
+    members_only: Option<bool>,
 }
 
 impl Serialize for Change {

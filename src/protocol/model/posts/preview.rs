@@ -44,3 +44,8 @@ pub fn first_link<'a>(parts: &[Part<'a>]) -> Option<&'a str> {
     let link = parts.iter().find_map(|part| if let Part::Link(link) = part { Some(*link) } else { None });
     link.filter(|link| link.len() <= LINK_BYTES_MAX)
 }
+
+/// The link of a post that gets its preview, which may also be one with a text.
+pub fn link_of(written: crate::model::text::Written<'_>) -> Option<&str> {
+    written.first_link().filter(|link| link.len() <= LINK_BYTES_MAX)
+}

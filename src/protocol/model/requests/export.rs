@@ -74,4 +74,8 @@ pub struct ExportItem {
     #[n(190)]
     #[doc(hidden)]
     pub post_recipients: Option<Vec<UserId>>,
+    /// `Some(true)` for the records of a followers-only boost, which a reader before version 17 would take for public.
+    #[n(242)]
+    #[doc(hidden)]
+    pub is_private_boost: Option<bool>,
 }

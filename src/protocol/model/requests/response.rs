@@ -18,7 +18,7 @@ use crate::model::posts::quote::{QuotePolicy, QuoteState};
 use crate::model::record::{RecordKey, Value};
 use crate::model::remote::{FederatedView, RemoteContent};
 use crate::model::text::start_of_long;
-use crate::model::text::{NO_TEXT, Part, Syntax};
+use crate::model::text::{Format, Markup, NO_TEXT, Part, Syntax, Written};
 use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
 use crate::model::users::inbox::InboxState;
@@ -148,6 +148,13 @@ pub struct PostDetails {
     #[n(60)]
     #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
+    /// Set if it was written in Markdown.
+    #[n(22)]
+    #[doc(hidden)]
+    pub markup: Option<Box<Markup>>,
+    /// `Some(true)` if it is public or unlisted, but only the site's accounts may read it.
+    #[n(242)]
+    pub members_only: Option<bool>,
 }
 
 /// A quoted post, as a viewer gets it.
@@ -244,15 +251,40 @@ impl PostView {
 
     /// The parts of its text, by the rules under which it was written. A hashtag starts with `#` or the full-width `＃`.
     pub fn parts(&self) -> Vec<Part<'_>> {
-        self.details.syntax.unwrap_or_default().parts(&self.text)
+        self.written().parts()
+    }
+
+    /// Its text, with the rules by which that is parsed.
+    #[doc(hidden)]
+    pub fn written(&self) -> Written<'_> {
+        // Released clients cannot decode the rules for long names, so a response names the rules before those.
+        let syntax = self.details.syntax.unwrap_or_default();
+        let syntax = if syntax == Syntax::SecondWithHyphens { Syntax::LongNames } else { syntax };
+        Written { text: &self.text, syntax, markup: self.details.markup.as_deref() }
+    }
+
+    /// Its text as its author has written it, which is what an edit starts from.
+    pub fn source(&self) -> &str {
+        self.details.markup.as_ref().map_or(&self.text, |markup| markup.source.as_str())
+    }
+
+    /// The format of its [source](Self::source).
+    #[doc(hidden)]
+    pub fn format(&self) -> Format {
+        Format::of(Some(self.is_markdown()))
+    }
+
+    /// Whether it was written in Markdown. Its `text` is then what a reader sees, without the formatting.
+    pub fn is_markdown(&self) -> bool {
+        self.details.markup.is_some()
     }
 
     /// The names that it mentions, without `@`. A name in the text of a remote post is one of that server, and does not count.
     #[doc(hidden)]
     pub fn mentions(&self) -> impl Iterator<Item = &str> {
-        let text = if self.details.remote().is_some() { "" } else { &self.text };
+        let written = self.details.remote().is_none().then(|| self.written());
         let by_id = self.details.federated.iter().flat_map(|federated| &federated.mentions);
-        self.details.syntax.unwrap_or_default().mentions(text).chain(by_id.map(|(_, name)| name.as_str()))
+        written.into_iter().flat_map(Written::mentions).chain(by_id.map(|(_, name)| name.as_str()))
     }
 
     /// The post that it quotes, if the viewer may read that.
@@ -296,6 +328,7 @@ impl PostView {
         let added = self.details.poll.as_ref().map_or(0, |view| 2 * view.poll.content_bytes())
             + self.details.preview.as_deref().map_or(0, LinkPreview::content_bytes)
             + self.details.federated.as_deref().map_or(0, FederatedView::content_bytes)
+            + self.details.markup.as_deref().map_or(0, Markup::content_bytes)
             + self.details.app.as_deref().map_or(0, PostApp::content_bytes)
             + self.quoted().map_or(0, Self::embedded_bytes);
         added + self.text.len() + self.warning().map_or(0, str::len) + recipients.chain(attachments).sum::<usize>()

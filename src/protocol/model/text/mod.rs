@@ -8,11 +8,15 @@
 mod compose;
 mod first;
 mod fold;
+mod format;
 mod keyword;
 mod language;
 mod length;
 mod link;
+#[doc(hidden)]
+pub mod markdown;
 mod marks;
+mod markup;
 mod part;
 mod stored_fold;
 mod syntax;
@@ -28,12 +32,16 @@ pub use compose::{TextError, TextLimit, compose};
 #[doc(hidden)]
 pub use fold::{NON_JOINER, VARIANTS, fold, is_variant, tag_key};
 #[doc(hidden)]
+pub use format::Format;
+#[doc(hidden)]
 pub use keyword::{FilteredText, Keyword};
 #[doc(hidden)]
 pub use language::is_in_language;
 pub use length::length;
 #[doc(hidden)]
 pub use length::{graphemes, shorten_local_mentions};
+#[doc(hidden)]
+pub use markup::{Markup, Written};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 pub use part::Part;
 #[doc(hidden)]

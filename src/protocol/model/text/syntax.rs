@@ -7,6 +7,7 @@ use unicode_normalization::char::is_combining_mark;
 use super::part::{Part, is_unspaced, run};
 use super::{first, link};
 use gaggle_base::id::spelling::{self, SIGNS, is_joiner, is_word_char};
+use gaggle_base::limits;
 
 /// The rules by which a text is parsed. They decide a post's index rows, so a change needs a new variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -18,11 +19,13 @@ pub enum Syntax {
     Second,
     /// The current rules, but every hyphen belongs to the name, for accounts such as `ann-`.
     SecondWithHyphens,
+    /// Like the last, but a name may have more than 32 characters. Since cluster version 17.
+    LongNames,
 }
 
 impl Syntax {
     /// All versions. An entry holds an index into this.
-    pub const ALL: [Self; 3] = [Self::First, Self::Second, Self::SecondWithHyphens];
+    pub const ALL: [Self; 4] = [Self::First, Self::Second, Self::SecondWithHyphens, Self::LongNames];
 
     /// Divides a text into its parts.
     pub fn parts(self, text: &str) -> Vec<Part<'_>> {
@@ -112,7 +115,8 @@ impl Syntax {
         // `@ann-@bob` is two mentions.
         let is_remote = remote_domain(text)
             .is_some_and(|domain| !text[..domain.start].ends_with('-') || text[domain].contains('.'));
-        ((1..=32).contains(&name.len()) && !is_longer && !is_remote).then(|| &text[..end])
+        let name_max = if self == Self::LongNames { limits::NAME_CHARS_MAX } else { limits::SHORT_NAME_CHARS_MAX };
+        ((1..=name_max).contains(&name.len()) && !is_longer && !is_remote).then(|| &text[..end])
     }
 }
 

@@ -115,6 +115,18 @@ pub struct Profile {
     #[n(23)]
     #[doc(hidden)]
     pub extras: Option<Box<ProfileExtras>>,
+    /// `Some(true)` if it asks search engines to leave its pages out.
+    #[n(24)]
+    #[doc(hidden)]
+    pub noindex: Option<bool>,
+    /// Which of its posts anonymous clients see. Only in the viewer's own profile, and only if it hides some.
+    #[n(25)]
+    #[doc(hidden)]
+    pub web_visibility: Option<super::preferences::WebVisibility>,
+    /// `Some(true)` if staff have barred its login. Only they get this.
+    #[n(231)]
+    #[doc(hidden)]
+    pub disabled: Option<bool>,
     /// `Some(true)` if moderators have silenced it.
     #[n(230)]
     #[doc(hidden)]

@@ -201,6 +201,10 @@ pub struct AccountFilter {
     #[n(230)]
     #[doc(hidden)]
     pub is_silenced: Option<bool>,
+    /// Since cluster version 17.
+    #[n(231)]
+    #[doc(hidden)]
+    pub is_disabled: Option<bool>,
 }
 
 /// Selects reports.

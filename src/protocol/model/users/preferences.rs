@@ -6,6 +6,7 @@ use super::account::Profile;
 use crate::model::posts::post::NewPost;
 use crate::model::posts::post::{Presentation, Visibility};
 use crate::model::posts::quote::QuotePolicy;
+use crate::model::record::Value;
 use gaggle_base::convert;
 
 /// The account settings that only apps use.
@@ -22,8 +23,49 @@ pub struct Preferences {
     /// Who may quote the posts that have no policy of their own. The cluster reads this key too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quote_policy: Option<QuotePolicy>,
+    /// `Some(true)` if the posts of apps that name no format are Markdown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub markdown: Option<bool>,
     /// The name-value fields shown on the profile.
     pub fields: Vec<(String, String)>,
+}
+
+/// Which of an account's posts anonymous clients see. The names are GoToSocial's.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, minicbor::Encode, minicbor::Decode)]
+#[serde(rename_all = "snake_case")]
+#[cbor(index_only)]
+pub enum WebVisibility {
+    /// Public and unlisted posts.
+    #[default]
+    #[n(0)]
+    Unlisted,
+    /// Only public posts.
+    #[n(1)]
+    Public,
+    /// No posts.
+    #[n(2)]
+    None,
+}
+
+impl WebVisibility {
+    /// The choice that a record holds. An unknown one must not widen an audience.
+    pub fn of(value: Value) -> Self {
+        if value == Value::Off { Self::Unlisted } else { value.get().unwrap_or(Self::None) }
+    }
+
+    /// The value of its record. The default has none, so that a site without other choices needs no checks.
+    pub fn value(self) -> Value {
+        if self == Self::Unlisted { Value::Off } else { Value::of(&self) }
+    }
+
+    /// Whether it covers a post with these display options.
+    pub fn shows(self, options: Option<&Presentation>) -> bool {
+        match self {
+            Self::Unlisted => true,
+            Self::Public => options.is_none_or(|options| !options.unlisted),
+            Self::None => false,
+        }
+    }
 }
 
 /// What a new post takes from its author's preferences, beside a language that it lacks.
@@ -44,6 +86,7 @@ impl Default for Preferences {
             sensitive: false,
             language: None,
             quote_policy: None,
+            markdown: None,
             fields: Vec::new(),
         }
     }
@@ -100,6 +143,7 @@ impl Preferences {
         options.sensitive |= defaults.sensitive && usual.sensitive;
         options.language = options.language.take().or(usual.language);
         post.presentation = (*options != Presentation::default()).then_some(options);
+        post.is_markdown = post.is_markdown.or(self.markdown).filter(|is_markdown| *is_markdown);
         // Apps send a policy with every post, so it is omitted where it restricts nothing.
         post.quote_policy
             .take_if(|policy| [*policy, self.quote_policy.unwrap_or_default()] == [QuotePolicy::Public; 2]);

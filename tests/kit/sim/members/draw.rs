@@ -17,6 +17,8 @@ use gaggle_engine::service::revision::Revision;
 use gaggle_engine::service::set::{self, Setting};
 use gaggle_engine::wire::client::RequestBody;
 
+use gaggle_client::v2::WebVisibility;
+
 use super::super::dice::SeededRng;
 use super::super::history::privacy::{Change, Edge, Follow, Intent, Privacy, SECRET_TAG};
 use super::super::world::World;
@@ -91,6 +93,7 @@ impl Draw<'_> {
             0..20 => self.post(),
             20..40 => Some(self.relation()),
             40..50 => self.change(),
+            72..78 => self.narrow(),
             50..60 => {
                 let action = all_posts_of(self.other_name.clone());
                 Some(if self.dice.chance(OLD_CLIENTS) { Action { v2: None, ..action } } else { action })
@@ -156,6 +159,9 @@ impl Draw<'_> {
             intent.visibility = inherited.visibility;
             intent.recipients.extend(inherited.recipients.iter().chain([&parent.author]));
         }
+        let asks_for_members = self.unique.is_multiple_of(4) && !intent.visibility.is_restricted();
+        let has_members_parent = parent.as_ref().is_some_and(|parent| self.history.posts[parent].intent.is_for_members);
+        intent.is_for_members = asks_for_members || (has_members_parent && !intent.visibility.is_restricted());
         let mut text = self.text(intent.visibility);
         let mut to = Vec::new();
         if self.dice.chance(if intent.visibility == Visibility::Direct { 900 } else { 300 }) {
@@ -174,9 +180,10 @@ impl Draw<'_> {
         post.reply_to = parent.clone();
         post.visibility = inherits.is_none().then_some(drawn);
         post.to = to;
+        post.members_only = asks_for_members.then_some(true);
         intent.texts.push(text);
         self.history.on_post(PostId { author: self.user, request: self.id.clone() }, intent);
-        Some(if post.visibility == Some(Visibility::Public) && !post.text.is_long() {
+        Some(if post.visibility == Some(Visibility::Public) && !post.text.is_long() && !asks_for_members {
             self.write_either(WriteOp::Post(Post { text: post.text, reply_to: parent, presentation: None }))
         } else {
             self.write(Operation::Post(post))
@@ -200,6 +207,25 @@ impl Draw<'_> {
             (false, _) => WriteOp::set_post(Setting::Like, id, value),
         };
         Some(self.write_either(op))
+    }
+
+    /// Hides own posts from visitors, marks a post for a followers-only boost, or boosts a post that has that mark.
+    fn narrow(&mut self) -> Option<Action> {
+        let marked = self.history.choices.private_boosts.keys().filter(|(by, _)| *by == self.user);
+        let marked = Vec::from_iter(marked.map(|(_, post)| post));
+        let op = match (self.dice.between(0, 10), self.dice.pick(&marked)) {
+            (0, _) => Operation::set_own(
+                Collection::WebVisibility,
+                [WebVisibility::None, WebVisibility::Public][usize::from(self.user.0[0] % 2)].value(),
+            ),
+            (1..6, Some(post)) => Operation::set_post(Collection::Boost, post.clone(), Value::On),
+            (_, _) => Operation::set_post(
+                Collection::BoostVisibility,
+                self.any_post()?,
+                Value::Text("private".parse().unwrap()),
+            ),
+        };
+        Some(self.write(op))
     }
 
     /// Changes the lock, or a follow or a block between this member and the other.

@@ -207,6 +207,20 @@ impl World {
         self.note_reads(host, high_watermark, reads);
     }
 
+    /// Evaluates a member's query for a visitor too, and checks the result.
+    pub(crate) fn read_as_visitor(&mut self, host: usize, read: &Output) {
+        let Output::Evaluate { request, .. } = read else { return };
+        let Some(state) = self.disks[host].store_state.as_ref().filter(|_| self.has_members()) else { return };
+        let holding = HostState::at_read(state, &request.high_watermark);
+        let mut request = request.clone();
+        request.key = UserId::NOBODY;
+        let result = request.evaluate(&self.seen_rows(host));
+
+        let visitor = Reader { user: UserId::NOBODY, scope: Scope::All };
+        let verdict = self.history.privacy.on_response(visitor, &holding, Some(&request.query), result.as_ref());
+        self.judge(verdict);
+    }
+
     /// Notes what a host holds while it reads for these queries or streams.
     pub(crate) fn note_reads(&mut self, host: usize, high_watermark: &VersionVector, reads: Vec<ReadFor>) {
         let Some(state) = self.disks[host].store_state.as_ref().filter(|_| self.has_members()) else { return };

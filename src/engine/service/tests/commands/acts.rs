@@ -33,7 +33,7 @@ pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> 
     let command = Action::Operations(vec![op]).into();
     let rules = host.rules.clone();
     let request = CommandRequest {
-        texts: Default::default(),
+        site: Default::default(),
         key: key(ANN),
         id: id.parse().unwrap(),
         command,
@@ -149,7 +149,7 @@ fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_hos
             let command = Action::Operations(vec![op]).into();
             let rules = slow.rules.clone();
             Write::Command(CommandRequest {
-                texts: Default::default(),
+                site: Default::default(),
                 key: key(who),
                 id: "queued".parse().unwrap(),
                 command,

@@ -110,7 +110,7 @@ fn a_revocation_reads_few_rows_even_with_thousands_of_devices() {
     let held = host.store_state().vector;
     let id = "i".parse().unwrap();
     let context = Context {
-        texts: Default::default(),
+        site: Default::default(),
         intent: Default::default(),
         readers: gaggle_base::topology::Readers::Everybody,
         rows: &rows,

@@ -37,7 +37,7 @@ fn checkpoint_command(host: &mut Host) -> Write {
     let id = host.fresh_id().parse().unwrap();
     let command = Action::CheckpointInbox(Hlc::ZERO).into();
     let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
-    Write::Command(CommandRequest { texts: Default::default(), key: key(ANN), id, command, rules, terms: None })
+    Write::Command(CommandRequest { site: Default::default(), key: key(ANN), id, command, rules, terms: None })
 }
 
 fn checkpoint(host: &mut Host) {

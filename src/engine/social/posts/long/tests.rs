@@ -17,8 +17,8 @@ fn long(letter: &str, count: usize) -> PostText {
 
 fn roomy(mut host: Host, version: u16) -> Host {
     host.write(Write::RaiseVersion(version));
-    host.texts.post_chars = Some(limits::LONG_POST_CHARS_MAX);
-    host.texts.hosts = 3;
+    host.site.settings.post_chars = Some(limits::LONG_POST_CHARS_MAX);
+    host.site.hosts = 3;
     host
 }
 

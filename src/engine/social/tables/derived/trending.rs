@@ -12,15 +12,16 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::tables::posts::{self, PostRow};
 use gaggle_base::id::{Hashtag, UserId};
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
-use gaggle_protocol::model::posts::preview::first_link;
+use gaggle_protocol::model::posts::preview::link_of;
 use gaggle_protocol::model::record::key_of;
 use gaggle_protocol::model::requests::trend::TrendKind;
 use gaggle_protocol::model::text::{self, Part};
 
-/// Whether a post counts for trends: it is public, and has no content warning.
+/// Whether a post counts for trends: it is public and not for members only, and has no content warning.
 fn may_trend(post: &PostRow<'_>) -> bool {
     let options = post.presentation.as_deref();
     options.is_none_or(|options| !options.sensitive && options.warning.is_none())
+        && post.extension.members_only.is_none()
         && Visibility::of(post.extension.audience.as_ref(), options) == Visibility::Public
 }
 
@@ -29,10 +30,11 @@ pub(crate) fn trend_names(post: &PostRow<'_>) -> BTreeMap<UserId, (TrendKind, St
     if !may_trend(post) {
         return BTreeMap::new();
     }
-    let parts = post.extension.syntax.unwrap_or_default().parts(post.text);
+    let written = post.extension.written(post.text);
+    let parts = written.parts();
     let tag = |part: &Part<'_>| if let Part::Hashtag(tag) = part { Some(Hashtag::fold(tag)) } else { None };
     let tags = parts.iter().filter_map(tag).map(|tag| (key_of(text::trend_name(&tag)), (TrendKind::Tags, tag)));
-    tags.chain(first_link(&parts).map(|link| (key_of(link), (TrendKind::Links, link.to_owned())))).collect()
+    tags.chain(link_of(written).map(|link| (key_of(link), (TrendKind::Links, link.to_owned())))).collect()
 }
 
 /// A count, rounded up to two significant bits.

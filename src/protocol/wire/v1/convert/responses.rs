@@ -56,9 +56,10 @@ impl From<ShownPost> for PostView {
 impl PostView {
     #[doc(hidden)]
     pub fn into_v1(mut self) -> Option<ShownPost> {
+        self.without_markup();
         self.keep_start();
         let Self { id, author, timestamp, seq, text, cursor, details } = self;
-        if details.audience.is_some() {
+        if details.audience.is_some() || details.members_only.is_some() {
             return None;
         }
         // A version 1 client knows no attachments, and has never seen an empty text.
@@ -231,6 +232,7 @@ impl From<Exported> for ExportItem {
             restricted: None,
             post_created: None,
             post_recipients: None,
+            is_private_boost: None,
         }
     }
 }

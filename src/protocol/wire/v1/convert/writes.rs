@@ -110,11 +110,14 @@ impl Operation {
                     quote_policy,
                     created: _,
                     local_only: _,
+                    is_markdown,
+                    members_only,
                     federated: _,
                     presentation: _,
                     visibility: _,
                 } = post;
                 let is_plain = attachments.is_none() && poll.is_none() && quote.is_none() && quote_policy.is_none();
+                let is_plain = is_plain && is_markdown != Some(true) && members_only != Some(true);
                 (!visibility.is_restricted() && to.is_empty() && is_plain).then_some(WriteOp::Post(v1::Post {
                     text,
                     reply_to,
@@ -170,9 +173,9 @@ impl Payload {
     pub fn into_v1(self) -> Option<v1::Payload> {
         match self {
             Self::Register(register) => Some(v1::Payload::Register(register)),
-            Self::Post(Post { text, reply_to, presentation, extension }) => {
-                extension.audience.is_none().then_some(v1::Payload::Post(v1::Post { text, reply_to, presentation }))
-            }
+            Self::Post(Post { text, reply_to, presentation, extension }) => (extension.audience.is_none()
+                && extension.members_only.is_none())
+            .then_some(v1::Payload::Post(v1::Post { text, reply_to, presentation })),
             Self::Record(record) => record.into_v1().map(v1::Payload::Set),
             Self::Trim(trim) => Some(v1::Payload::Trim(trim)),
             Self::Revision(revision) => Some(v1::Payload::Revision(revision.into_v1())),

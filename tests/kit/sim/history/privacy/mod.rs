@@ -5,6 +5,7 @@
 //! [`reads`] applies that to every response and stream event.
 
 mod graph;
+mod narrow;
 mod reads;
 #[cfg(test)]
 mod tests;
@@ -72,6 +73,8 @@ pub(crate) enum Falsified {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Intent {
     pub(crate) visibility: Visibility,
+    /// Whether it is not restricted, but only for the accounts of the site.
+    pub(crate) is_for_members: bool,
     pub(crate) recipients: BTreeSet<UserId>,
     pub(crate) parent: Option<PostId>,
     /// The first text, and that of each edit.
@@ -142,6 +145,12 @@ pub struct Tally {
     pub unjudged: u64,
     /// Compound requests that were acknowledged.
     pub commands: u64,
+    /// Times that a visitor or an old client rightly did not get a post for members only.
+    pub kept_for_members: u64,
+    /// Times that a visitor rightly did not get a post that its author hides.
+    pub kept_from_visitors: u64,
+    /// Times that a follower got a followers-only boost.
+    pub private_boosts: u64,
 }
 
 impl AddAssign for Tally {
@@ -154,6 +163,9 @@ impl AddAssign for Tally {
         self.required += other.required;
         self.unjudged += other.unjudged;
         self.commands += other.commands;
+        self.kept_for_members += other.kept_for_members;
+        self.kept_from_visitors += other.kept_from_visitors;
+        self.private_boosts += other.private_boosts;
     }
 }
 
@@ -164,6 +176,7 @@ pub(crate) struct Privacy {
     pub(crate) members: BTreeMap<String, UserId>,
     pub(crate) posts: BTreeMap<PostId, KnownPost>,
     pub(crate) graph: Graph,
+    pub(crate) choices: narrow::Choices,
     pub(crate) tally: Tally,
     pub(crate) falsified: Option<Falsified>,
     archive: BTreeMap<EntryId, AnyEntry>,
@@ -266,6 +279,7 @@ impl Privacy {
         never(record.collection == Collection::NotificationsCleared, Guarantee::Rules, || {
             format!("a rejected command has left {entry:?}")
         })?;
+        self.choices.add(entry.id, entry.user, record);
         if let Some(edge) = edge_of(entry.user, record) {
             self.graph.add(edge, entry.id, entry.timestamp(), entry.request.clone());
         }
@@ -288,6 +302,7 @@ impl Privacy {
         self.tally.restricted += u64::from(carriers.is_empty() && intent.visibility.is_restricted());
         let carrier = Carrier { entry: entry.id, hlc: entry.hlc, recipients };
         let differs = post.visibility() != intent.visibility
+            || post.extension.members_only.is_some() != intent.is_for_members
             || !carrier.recipients.iter().all(|user| intent.recipients.contains(user));
         carriers.push(carrier);
         never(differs, Guarantee::P12, || format!("{intent:?} is stored with another audience: {entry:?}"))

@@ -15,7 +15,7 @@ use gaggle_client::v2::{
 
 use super::super::{Guarantee, Verdict, never};
 use super::graph::{Follow, Relation};
-use super::{HostState, KnownPost, Privacy, SECRET_TAG, Tally};
+use super::{HostState, Intent, KnownPost, Privacy, SECRET_TAG, Tally};
 
 /// An account, and the protocol that it reads with: [`Scope::Unrestricted`] is version 1.
 #[derive(Debug, Clone, Copy)]
@@ -99,9 +99,33 @@ impl<'a> Check<'a> {
         self.history.graph.between(self.reader.user, author, sure, &self.host.possible)
     }
 
+    /// Whether the reader is not enough of a member for a post.
+    fn is_kept_out(&self, author: UserId, intent: &Intent) -> bool {
+        let is_visitor = self.reader.user == UserId::NOBODY;
+        (intent.is_for_members && (is_visitor || self.reader.scope != Scope::All))
+            || (is_visitor && self.history.choices.hides(self.host, author, intent.visibility))
+    }
+
+    /// Checks that a followers-only boost reaches only followers.
+    fn boost(&mut self, post: &PostView) -> Verdict {
+        let booster = post.details.boosted_by.as_ref().and_then(|name| self.history.members.get(name));
+        let is_private = |by: &&UserId| self.history.choices.restricts(self.host, **by, &post.post_id());
+        let Some(by) = booster.filter(is_private).filter(|_| !post.visibility().is_restricted()) else { return Ok(()) };
+        let follows = |relation: &Relation| relation.follow == Follow::InEffect;
+        let may_follow = self.relations_between(*by, &self.host.sure).is_none_or(|all| all.iter().any(follows));
+        let is_allowed = self.reader.scope == Scope::All && (*by == self.reader.user || may_follow);
+        self.tally.private_boosts += u64::from(*by != self.reader.user);
+        never(!is_allowed, Guarantee::P12, || format!("{:?} gets the followers-only boost {post:?}", self.reader))
+    }
+
     /// Whether any state that the host may have had gives the reader access.
     fn may(&mut self, id: &PostId, need: Need) -> bool {
-        let Some(KnownPost { intent, .. }) = self.history.posts.get(id) else { return false };
+        let Some(KnownPost { intent, carriers, .. }) = self.history.posts.get(id) else { return false };
+        // Retention removes the mark of a post together with its text.
+        let is_forgotten = need == Need::Existence && carriers.iter().any(|carrier| carrier.hlc < self.host.trim);
+        if self.is_kept_out(id.author, intent) && !is_forgotten {
+            return false;
+        }
         if !self.relations.contains_key(&id.author) {
             let relations = self.relations_between(id.author, &self.host.sure);
             self.tally.unjudged += u64::from(relations.is_none() && self.history.falsified.is_none());
@@ -134,7 +158,9 @@ impl<'a> Check<'a> {
             }
             QueryResponse::Profiles { profiles, .. } => profiles.iter().try_for_each(|profile| self.profile(profile)),
             QueryResponse::Totals { posts, .. } => {
-                let known = self.count_unrestricted(self.history.posts.keys());
+                let all = self.history.posts.values().filter(|post| post.may_be_at(self.host));
+                let known =
+                    all.filter(|post| !post.intent.visibility.is_restricted() && !post.intent.is_for_members).count();
                 self.count("the total of posts", *posts, known)
             }
             QueryResponse::Names { names, .. } => {
@@ -160,6 +186,7 @@ impl<'a> Check<'a> {
     fn post(&mut self, post: &PostView, route: &str) -> Verdict {
         let id = post.post_id();
         self.require(&id, Need::Content, route)?;
+        self.boost(post)?;
         let KnownPost { intent, replies, .. } = &self.history.posts[&id];
         // Version 1 gets the start of a long post, and never a restricted one.
         let start =
@@ -203,9 +230,10 @@ impl<'a> Check<'a> {
         self.history.posts.iter().filter(move |(id, _)| id.author == author)
     }
 
-    /// Counts those of the posts that are unrestricted and that the host may have held.
+    /// Counts those of the posts that are unrestricted, are not kept from the reader, and that the host may have held.
     fn count_unrestricted(&self, ids: impl Iterator<Item = &'a PostId>) -> usize {
-        let posts = ids.filter_map(|id| self.history.posts.get(id));
+        let posts =
+            ids.filter_map(|id| self.history.posts.get(id).filter(|post| !self.is_kept_out(id.author, &post.intent)));
         posts.filter(|post| !post.intent.visibility.is_restricted() && post.may_be_at(self.host)).count()
     }
 
@@ -245,6 +273,10 @@ impl<'a> Check<'a> {
     }
 
     fn count_withheld(&mut self, id: &PostId, post: &KnownPost) {
+        if self.is_kept_out(id.author, &post.intent) && !post.intent.visibility.is_restricted() {
+            let Tally { kept_for_members, kept_from_visitors, .. } = &mut self.tally;
+            *if post.intent.is_for_members { kept_for_members } else { kept_from_visitors } += 1;
+        }
         let is_withheld = post.intent.visibility.is_restricted() && !self.may(id, Need::Content);
         let Tally { withheld, withheld_from_v1, .. } = &mut self.tally;
         *if self.reader.scope == Scope::All { withheld } else { withheld_from_v1 } += u64::from(is_withheld);
@@ -263,7 +295,13 @@ impl<'a> Check<'a> {
             let is_recipient = post.carriers.iter().all(|carrier| carrier.recipients.contains(&reader.user));
             let visibility = post.intent.visibility;
             let role = if is_recipient { Role::Recipient } else { Role::Other };
-            if !relations.iter().all(|relation| reader.has_access(Need::Content, author, visibility, role, *relation)) {
+            let has_access =
+                |relation: &Relation| reader.has_access(Need::Content, author, visibility, role, *relation);
+            // A choice to hide may already count at a host that is not sure to have it.
+            if reader.user == UserId::NOBODY
+                || self.is_kept_out(author, &post.intent)
+                || !relations.iter().all(has_access)
+            {
                 self.count_withheld(id, post);
                 continue;
             }
