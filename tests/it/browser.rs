@@ -27,6 +27,7 @@ mod everyday;
 mod failover;
 mod federation;
 mod first_day;
+mod formats;
 mod jobs;
 mod languages;
 mod late;

@@ -7,8 +7,9 @@ import { get, put } from "./api.js";
 import { Options, useCompletion } from "./completion.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
-import { AudienceHint, LocalSwitch, VisibilityMark, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
+import { AudienceHint, LocalSwitch, VisibilityMark, VisibilitySelect, audienceParams, defaultVisibility, isWider, replyMentions, replyVisibility, visibilityOf } from "./components/visibility.js";
 import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
+import { FormatSwitch, MARKDOWN, MarkdownHint, defaultFormat, withoutCode } from "./composer/format.js";
 import { LanguageSelect, defaultLanguage } from "./composer/language.js";
 import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js";
 import { content } from "./content.js";
@@ -108,7 +109,8 @@ export const reply = (id) => openDialog(t("Reply"), () => editorFor(id));
  * Opens a dialog to quote a post. The quote starts no wider than that post.
  * @param {{ id: string, visibility: string }} status
  */
-export function quote({ id, visibility }) {
+export function quote(status) {
+  const [{ id }, visibility] = [status, visibilityOf(status)];
   const purpose = `quote ${id}`;
   beginWith(purpose, "", "", isWider(defaultVisibility(), visibility) ? visibility : "");
   openDialog(t("Quote"), () => editorFor(undefined, purpose, closeDialog, id));
@@ -118,7 +120,7 @@ const changeOf = ({ key }) => `refused ${key}`;
 
 /** Forgets what was refused, and how it was changed. */
 export function dropRefused(item) {
-  for (const part of ["", " warning", " visibility", " media", " poll", " time", " language", " local"]) draftOf(changeOf(item) + part).set("");
+  for (const part of ["", " warning", " visibility", " media", " poll", " time", " language", " local", " format"]) draftOf(changeOf(item) + part).set("");
   discardRefused(item.key);
   sweep();
 }
@@ -135,6 +137,7 @@ export function writeAgain(loading) {
     beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
     draftOf(`${changeOf(item)} language`).set(item.language ?? "");
     draftOf(`${changeOf(item)} local`).set(item.localOnly ? "yes" : "");
+    draftOf(`${changeOf(item)} format`).set(item.format ?? "");
     const onDone = () => {
       dropRefused(item);
       closeDialog();
@@ -148,20 +151,21 @@ export const redraft = (id) => writeAgain(loadModule(() => import("./composer/re
 /** Opens a post as it is now: it may have been changed elsewhere since it was read. */
 export function edit(id) {
   const reading = Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
-  openAnswer(t("Edit post"), reading, ([status, { text }]) => {
+  openAnswer(t("Edit post"), reading, ([status, { text, content_type: format }]) => {
     beginWith(editOf(status), text, status.spoiler_text, "", mediaOfStatus(status), pollText(status));
-    return html`<${Edit} status=${status} text=${text} />`;
+    return html`<${Edit} status=${status} text=${text} format=${format} />`;
   });
 }
 
 /** The editor for a post. It says so if it begins with a change that was left earlier. */
-function Edit({ status, text }) {
+function Edit({ status, text, format }) {
   const parts = [
     [draftOf(editOf(status)), text],
     [draftOf(`${editOf(status)} warning`), status.spoiler_text],
     [draftOf(`${editOf(status)} media`), mediaText(mediaOfStatus(status))],
     [draftOf(`${editOf(status)} poll`), pollText(status)],
     [draftOf(`${editOf(status)} language`), ""],
+    [draftOf(`${editOf(status)} format`), ""],
   ];
   const [isChanged, setChanged] = useState(() => parts.some(([draft, posted]) => draft.value !== posted));
   const undo = () => {
@@ -170,7 +174,7 @@ function Edit({ status, text }) {
   };
   const button = html`<button class="link" data-action="discard-edit" onClick=${undo}>${t("Discard changes")}</button>`;
   return html`${isChanged && html`<p class="hint">${t("You have unsaved changes.")} ${button}</p>`}
-    <${Compose} key=${String(isChanged)} edit=${status} posted=${text} isFocused onDone=${closeDialog} />`;
+    <${Compose} key=${String(isChanged)} edit=${status} posted=${text} usualFormat=${format} isFocused onDone=${closeDialog} />`;
 }
 
 /** The post that is answered. */
@@ -178,11 +182,11 @@ function Quoted({ id }) {
   const status = useSignal(signalOf(id));
   if (!status) return null;
   const shown = status.reblog ?? status;
-  const { account, spoiler_text: warning, visibility, emojis } = shown;
+  const { account, spoiler_text: warning, emojis } = shown;
   return html`<blockquote>
     <${Avatar} of=${account} size=${28} />
     <div>
-      <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibility} />
+      <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibilityOf(shown)} />
       <div class="text" dir="auto">${warning ? withEmoji(warning, emojis) : content(ownContent(shown), emojis, shown)}</div>
     </div>
   </blockquote>`;
@@ -211,11 +215,12 @@ export function Compose({
   reply: parent,
   edit: changed,
   posted = "",
+  usualFormat = defaultFormat(),
   quote: quoted,
   quotePolicy,
   purpose = purposeOf(changed, parent),
   to,
-  only = changed?.visibility,
+  only = changed && visibilityOf(changed),
   isFocused = false,
   onDone,
 }) {
@@ -229,7 +234,11 @@ export function Compose({
   const visibilityDraft = draftOf(`${purpose} visibility`);
   const chosen = useSignal(visibilityDraft);
   const usual = parent ? replyVisibility(repliedTo) : defaultVisibility();
-  const visibility = only ?? (chosen || usual);
+  // A reply to a post for members only, or a quote of one, is never wider.
+  const isInherited = Boolean(useSignal(signalOf(quoted))?.members_only || repliedTo?.members_only);
+  const visibility = only ?? visibilityOf({ visibility: chosen || usual, members_only: isInherited });
+  const formatDraft = draftOf(`${purpose} format`);
+  const format = useSignal(formatDraft) || usualFormat;
   const mediaDraft = draftOf(`${purpose} media`);
   const media = useSignal(mediaDraft) ? mediaOf(mediaDraft.value) : undefined;
   const hasMedia = Boolean(media);
@@ -248,7 +257,7 @@ export function Compose({
   const language = useSignal(languageDraft) || (changed ? changed.language : repliedTo?.language || defaultLanguage());
   const localDraft = draftOf(`${purpose} local`);
   const localOnly = useSignal(localDraft) ? true : undefined;
-  const hasLocalSwitch = (useSignal(federates) || localOnly) && !only;
+  const hasLocalSwitch = (useSignal(federates) || localOnly) && !only && visibility !== "members";
   // A reply to a local-only post stays on the site too.
   const mustStay = isLocalOnly(changed ?? repliedTo);
   const [isPicking, setPicking] = useState(false);
@@ -304,12 +313,12 @@ export function Compose({
   const body = text.trim().replaceAll("\t", "    ");
   const addressed = (words) => [...(to ?? []).map(({ acct }) => `@${acct}`), words].join(" ").trim();
   const written = addressed(body);
-  const unknown = useUnknownNames(text === start ? "" : text);
-  const unreached = localOnly || mustStay ? mentionsIn(written).filter(serverIn) : [];
+  const unknown = useUnknownNames(text === start ? "" : withoutCode(text, format));
+  const unreached = localOnly || mustStay || visibility === "members" ? mentionsIn(withoutCode(written, format)).filter(serverIn) : [];
   const isMisaddressed = visibility === "direct" && !changed && (unreached.length > 0 || (!parent && unknownRecipient(written, unknown)));
   const shown = isWarning ? warning.trim() : "";
   const members = to ?? (repliedTo?.visibility === "direct" && [repliedTo.account, ...repliedTo.mentions]);
-  const outsiders = members ? mentionsIn(body).filter((name) => !unknown.includes(name) && ![...members, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
+  const outsiders = members ? mentionsIn(withoutCode(body, format)).filter((name) => !unknown.includes(name) && ![...members, me.value].some(({ acct }) => acct.toLowerCase() === name)) : [];
   const [isAsking, setAsking] = useState(false);
   useLayoutEffect(() => setAsking(false), [text]);
   const stopAsking = () => {
@@ -336,7 +345,7 @@ export function Compose({
       until.onabort = () => notice.set(t("Your edit may not have been saved. Edit the post again to recover your draft."));
       setBusy(true);
       try {
-        const now = { status: written, spoiler_text: shown, visibility, language, poll, ...(await mediaParams(media)) };
+        const now = { status: written, content_type: format, spoiler_text: shown, visibility: changed.visibility, language, poll, ...(await mediaParams(media)) };
         keepPost(await put(`/api/v1/statuses/${id}`, now, until));
       } catch (error) {
         setBusy(false);
@@ -347,7 +356,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, content_type: format, spoiler_text: shown, in_reply_to_id: parent, ...audienceParams(visibility), language, poll, quoted_status_id: quoted, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -355,11 +364,12 @@ export function Compose({
       }
       timeDraft.set("");
     } else {
-      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, quotePolicy, language, localOnly });
+      send({ text: written, warning: shown, reply: parent, visibility, media, poll, quote: quoted, quotePolicy, language, localOnly, format });
     }
     mediaDraft.set("");
     pollDraft.set("");
     languageDraft.set("");
+    formatDraft.set("");
     draft.set("");
     setEmptied(false);
     // The editor in a thread keeps a visibility that was narrowed for its next reply.
@@ -445,6 +455,7 @@ export function Compose({
         onKeyUp=${({ target }) => setCursor(target.selectionStart)}
       ></textarea>
       <${Options} id=${list} completion=${completion} />
+      ${format === MARKDOWN && html`<${MarkdownHint} text=${written} />`}
       <${DraftAttachments} draft=${mediaDraft} />
       ${poll && html`<${PollFields} draft=${pollDraft} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       ${time && html`<${ScheduleField} draft=${timeDraft} />`}
@@ -472,6 +483,7 @@ export function Compose({
       >
         ${icon("warning")}
       </button>
+      <${FormatSwitch} format=${format} onChange=${(now) => formatDraft.set(now)} />
       ${!only && html`<${ScheduleButton} draft=${timeDraft} />`}
       ${hasLocalSwitch && html`<${LocalSwitch} isOn=${Boolean(localOnly) || mustStay} onToggle=${mustStay ? undefined : () => localDraft.set(localOnly ? "" : "yes")} />`}
       ${!to && html`<${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />`}

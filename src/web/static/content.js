@@ -74,6 +74,7 @@ const siteOf = (url) => url?.host.replace(/^www\./, "");
 
 function link(node, children, status) {
   const url = address(node.getAttribute("href"));
+  if (url?.protocol === "mailto:") return h("a", { href: url.href, title: url.href }, children());
   if (!/^https?:$/.test(url?.protocol)) return node.textContent;
   const topic = topicLink(node, url, children, status);
   if (topic) return topic;
@@ -82,7 +83,8 @@ function link(node, children, status) {
   const label = node.textContent.trim();
   if (siteOf(address(/^https?:\/\//i.test(label) ? label : `https://${label}`)) !== siteOf(url) || /\s|^[^/?#]*@/.test(label.replace("://", ""))) {
     // A remote post chooses its links' labels. One that looks like an address or a handle is followed by the real host.
-    return h("a", attributes, children(), /\S\.\S|@/.test(label) && h("bdi", null, ` (${url.host})`));
+    const namesHost = status.account && !status.account.acct.includes("@") && label.endsWith(` [${siteOf(url)}]`);
+    return h("a", attributes, children(), !namesHost && /\S\.\S|@/.test(label) && h("bdi", null, ` (${url.host})`));
   }
   const text = [...label.replace(/^https?:\/\/(www\.)?/i, "")];
   const short = text.length > LINK_CHARS_MAX ? `${text.slice(0, LINK_CHARS_MAX - 1).join("")}…` : text.join("");

@@ -100,7 +100,7 @@ export function Dialogs({ children }) {
 }
 
 /** Asks before something that cannot be taken back. */
-export function confirm(question, action, onYes) {
+export function confirm(question, action, onYes, style = "danger") {
   const yes = () => {
     closeDialog();
     onYes();
@@ -110,7 +110,7 @@ export function confirm(question, action, onYes) {
     () =>
       html`<div class="choices">
         <button class="quiet-button" autofocus onClick=${closeDialog}>${t("Cancel")}</button>
-        <button class="button danger" data-action="confirm" onClick=${yes}>${action}</button>
+        <button class="button ${style}" data-action="confirm" onClick=${yes}>${action}</button>
       </div>`,
   );
 }

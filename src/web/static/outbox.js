@@ -3,7 +3,7 @@
 // is sent.
 
 import { Refusal, post, remove } from "./api.js";
-import { defaultVisibility } from "./components/visibility.js";
+import { audienceParams, defaultVisibility } from "./components/visibility.js";
 import { t } from "./lib/i18n.js";
 import { mentionsIn, noSuchAccount, unknownAmong, unknownRecipient } from "./lib/mentions.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
@@ -68,12 +68,12 @@ function add(item) {
 }
 
 /** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly }) {
+export function send({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format }) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
   const isSame = (item) =>
-    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility && item.localOnly === localOnly;
+    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility && item.localOnly === localOnly && (item.format ?? format) === format;
   const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
-  add({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, ...(refused && { key: refused.key }) });
+  add({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format, ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -123,10 +123,10 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly }, until) {
+async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format }, until) {
   const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
-  const item = { status: text, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
+  const item = { status: text, content_type: format, language, spoiler_text: warning, in_reply_to_id: reply, ...audienceParams(visibility), poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   const id = keepPost(status);
   recount(reply);
@@ -183,9 +183,9 @@ export function foresee(status, items) {
 }
 
 /** Likes, boosts, bookmarks or pins a post, or takes that back: whatever it is not on the screen. */
-export async function flip(status, kind) {
+export async function flip(status, kind, body = undefined) {
   const { flag, on, off } = SWITCHES[kind];
-  const isDone = await act(pathOf(status, status[flag] ? off : on));
+  const isDone = await act(pathOf(status, status[flag] ? off : on), "POST", body);
   if (isDone && kind === "pin") pins.set(pins.value + 1);
 }
 

@@ -6,7 +6,7 @@ import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
-import { LocalMark, VisibilityMark, canBoost } from "./components/visibility.js";
+import { LocalMark, VisibilityMark, canBoost, isWider, visibilityOf } from "./components/visibility.js";
 import { edit, quote, redraft, reply } from "./compose.js";
 import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
@@ -78,6 +78,10 @@ export function menuOf(status) {
   const share = ["globe", t("Share with other servers"), () => openDialog(t("Share with other servers"), () => html`<${ShareForm} id=${id} />`)];
   const items = [["link", t("Copy link"), copy], ...(isRemote(account) ? [original] : []), ...reactionItems(status), ...quoteItems(status)];
   if (!me.value) return items;
+  if (!status.reblogged && isWider(status.visibility, "private")) {
+    const label = t("Boost for followers only");
+    items.push(["boost", label, () => confirm(t("Only your followers will see this boost. The post itself stays as visible as it is."), label, () => flip(status, "boost", { visibility: "private" }), "")]);
+  }
   if (account.id !== me.value.id) {
     return [
       ...items,
@@ -93,7 +97,7 @@ export function menuOf(status) {
     ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
     threadItem(status),
     null,
-    ...(isLocalOnly(status) && status.visibility !== "direct" ? [share] : []),
+    ...(isLocalOnly(status) && status.visibility !== "direct" && !status.members_only ? [share] : []),
     ["edit", t("Edit"), () => edit(id)],
     ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
     // The editor's dialog can open only after the confirmation has left the page.
@@ -167,7 +171,7 @@ function Reason({ id, boost, status, isPinned }) {
     const name = nameOf(boost.account);
     // Anybody may take the same display name.
     const link = html`<a href="/@${acct}">${richNameOf(boost.account)}${name !== acct && html` <bdi>@${acct}</bdi>`}</a>`;
-    return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}</p>`;
+    return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}${boost.visibility === "private" && html` <${VisibilityMark} value="private" />`}</p>`;
   }
   return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} ${t("Pinned")}</p>` : null;
 }
@@ -275,7 +279,7 @@ function draw({ outer, status, place, isPinned, more }) {
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
     </header>
-    ${!isMain && html`<${VisibilityMark} id=${audience} value=${status.visibility} /><${LocalMark} status=${status} />`}
+    ${!isMain && html`<${VisibilityMark} id=${audience} value=${visibilityOf(status)} /><${LocalMark} status=${status} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
     ${
@@ -283,7 +287,7 @@ function draw({ outer, status, place, isPinned, more }) {
       html`<p class="when">
         <time datetime=${status.created_at}>${fullTime(status.created_at)}</time>
         ${status.edited_at && html` · <${Edited} status=${status} />`}
-        <${VisibilityMark} id=${audience} value=${status.visibility} /><${LocalMark} status=${status} />
+        <${VisibilityMark} id=${audience} value=${visibilityOf(status)} /><${LocalMark} status=${status} />
         ${isRemote(account) && html` · <a class="original" href=${status.url} target="_blank" rel="nofollow noopener noreferrer">${t("View on {server}", { server: serverOf(account) })}</a>`}
       </p>`
     }

@@ -30,7 +30,7 @@ import { monthOf } from "./time.js";
 import { Top } from "./top.js";
 
 // Fields count an emoji twice, so they take more; the service says what is too long.
-const NAME_MAX = 50;
+const NAME_MAX = 100;
 const FIELD_MAX = 255;
 
 /** What was written in the form and not saved, and by whom: it is closed by a key or by "Back", too. */

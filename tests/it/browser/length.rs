@@ -31,7 +31,7 @@ async fn the_composer_counts_like_the_server_and_prefills_the_participants() {
 }
 
 /// Replaces the text of a field at once, as pasting does.
-fn paste(page: &Page, selector: &str, text: &str) {
+pub(super) fn paste(page: &Page, selector: &str, text: &str) {
     page.wait_for(selector);
     let script = "const field = document.querySelector(arguments[0]); field.focus(); field.value = arguments[1];
         field.dispatchEvent(new Event('input', { bubbles: true }))";

@@ -12,7 +12,7 @@ import { Server } from "./server.js";
 const TYPING_PAUSE = 250;
 const DAY = "86400";
 
-const STATES = { [t("All")]: "", [t("Awaiting approval")]: "pending", [t("Staff")]: "staff", [t("Silenced")]: "silenced", [t("Suspended")]: "suspended" };
+const STATES = { [t("All")]: "", [t("Awaiting approval")]: "pending", [t("Staff")]: "staff", [t("Login disabled")]: "disabled", [t("Silenced")]: "silenced", [t("Suspended")]: "suspended" };
 const ORIGINS = [["", t("All")], ["local", t("This site")], ["remote", t("Other servers")]];
 const AGES = [["", t("All")], ["3600", t("Last hour")], [DAY, t("Last 24 hours")], ["604800", t("Last 7 days")]];
 /** The filters under "More filters", by their names in the API and in the page's URL. */

@@ -24,6 +24,7 @@ import { Listing, ServerLink, attempt } from "./parts.js";
  * @property {string} [invite_id]
  * @property {string | null} invite_request
  * @property {boolean} approved
+ * @property {boolean} disabled
  * @property {boolean} silenced
  * @property {boolean} suspended
  * @property {boolean} [locked_out] Absent in reports.
@@ -96,6 +97,15 @@ function measuresFor({ of, reportId }) {
     done: t("@{name} is silenced.", { name }),
     send: action("silence"),
   };
+  const disable = {
+    name: "disable",
+    sign: "logout",
+    label: t("Disable the login of @{name}", { name }),
+    effect: t("The user can no longer log in, read or post. Everybody still sees the profile and the posts. You can undo this."),
+    done: t("@{name} can no longer log in.", { name }),
+    send: action("disable"),
+  };
+  const enable = { name: "enable", sign: "undo", label: t("Enable the login of @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/enable`) };
   const suspend = {
     name: "suspend",
     sign: "block",
@@ -129,7 +139,7 @@ function measuresFor({ of, reportId }) {
   };
   const locks = isRemote(of.account) || of.locked_out === undefined ? [] : [lock];
   if (of.suspended) return [unsuspend, ...locks, ...(isAdmin() ? [erase] : [])];
-  return [...(isRemote(of.account) ? [] : [warn]), of.silenced ? unsilence : silence, suspend];
+  return [...(isRemote(of.account) ? [] : [warn, of.disabled ? enable : disable]), of.silenced ? unsilence : silence, suspend];
 }
 
 /** @param {{ measure: Measure, onChange: () => unknown }} props */
@@ -208,7 +218,7 @@ function sourcesOf({ account, approved, email, ip, invite_id: invite }) {
 
 /** @type {(account: AdminAccount, reload: () => unknown) => unknown} */
 export function renderAccount(account, reload) {
-  const { role, silenced, suspended } = account;
+  const { role, disabled, silenced, suspended } = account;
   const username = account.account.acct;
   const items = itemsOf(account, reload);
   return html`<div class="admin-account" data-account=${username}>
@@ -217,7 +227,7 @@ export function renderAccount(account, reload) {
       <p>
         <b><bdi>${richNameOf(account.account)}</bdi></b> ${suspended || !account.approved ? `@${username}` : html`<a href="/@${username}">@${username}</a>`}${" "}
         ${role.name && html`<span class="tag">${role.name}</span>`} ${suspended && html`<span class="tag">${account.locked_out ? t("Suspended and locked") : t("Suspended")}</span>`}${" "}
-        ${silenced && html`<span class="tag">${t("Silenced")}</span>`}
+        ${silenced && html`<span class="tag">${t("Silenced")}</span>`} ${disabled && html`<span class="tag">${t("Login disabled")}</span>`}
       </p>
       <p class="acct">${t("Joined {date}", { date: shortTime(account.created_at) })} · ${t("Posts: {count}", { count: account.account.statuses_count })}</p>
       <p class="hint admin-actions">${sourcesOf(account).filter(Boolean)}</p>

@@ -30,7 +30,7 @@ const NOTHING = { all: null, ids: [] };
 const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), approve: t("Approve"), reject: t("Reject") };
 
 /** @type {Record<string, string[]>} The actions for the accounts in each state. */
-const TYPES = { "": ["silence", "suspend"], pending: ["approve", "reject"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
+const TYPES = { "": ["silence", "suspend"], pending: ["approve", "reject"], disabled: ["silence", "suspend"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
 
 /** @type {(action: BulkAction, onChange: () => unknown) => unknown} */
 function actionRow({ id, type, text, created_at: at, total, done, undone, finished, kept }, onChange) {

@@ -40,6 +40,7 @@ const GROUPS = [
     title: t("Federation"),
     fields: [
       { name: "federation.allow_list", label: t("Federate only with allowed domains"), choices: YES_OR_NO },
+      { name: "federation.signed_fetches", label: t("Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)"), choices: YES_OR_NO },
       { name: "federation.reject_words", label: t("Reject remote posts with these words (separated by commas)") },
       { name: "federation.post_max_age", label: t("Delete untouched remote posts after (such as 30d)") },
     ],
@@ -157,7 +158,10 @@ function TestAlerts() {
 /** The length of posts, which admins look for among the settings of the site. */
 export function PostLength() {
   const [loaded] = useLoaded(CONFIG);
-  const fields = [{ name: "posts.max_characters", label: t("Most characters in a post (1,000 to 10,000)"), type: "number" }];
+  const fields = [
+    { name: "posts.max_characters", label: t("Most characters in a post (1,000 to 10,000)"), type: "number" },
+    { name: "posts.max_attachments", label: t("Most pictures in a post (4 to 16)"), type: "number" },
+  ];
   return loaded && html`<${Group} id="posts" fields=${fields} loaded=${loaded} />`;
 }
 

@@ -7,20 +7,27 @@ import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
-/** @typedef {import("../lib/entities.js").Visibility} Visibility */
+/** @typedef {import("../lib/entities.js").Visibility | "members"} Visibility The API has a flag for the last one. */
 
 /** @type {Visibility[]} From the widest audience to the narrowest. */
-const ORDER = ["public", "unlisted", "private", "direct"];
+const ORDER = ["public", "unlisted", "members", "private", "direct"];
 
 /** @type {Record<Visibility, { label: string, symbol: string, audience: string }>} */
 const LEVELS = {
   public: { label: t("Public"), symbol: "globe", audience: t("Visible to everyone.") },
   unlisted: { label: t("Unlisted"), symbol: "moon", audience: t("Visible to everyone, but not shown in public timelines.") },
+  members: { label: t("Members only"), symbol: "members", audience: t("Visible only to people who are logged in to this site.") },
   private: { label: t("Followers only"), symbol: "lock", audience: t("Visible only to followers and people mentioned.") },
   direct: { label: t("Direct"), symbol: "mail", audience: t("Visible only to people mentioned.") },
 };
 
 export const OPERATOR_NOTE = t("Messages are not end-to-end encrypted. This server's operators can read them.");
+
+/** @type {(post: { visibility: Visibility, members_only?: boolean | null }) => Visibility} */
+export const visibilityOf = ({ visibility, members_only: isForMembers }) => (isForMembers && isWider(visibility, "members") ? "members" : visibility);
+
+/** @type {(visibility?: Visibility) => object} The parameters that give a new post this visibility. */
+export const audienceParams = (visibility) => (visibility === "members" ? { visibility: "public", members_only: true } : { visibility });
 
 /** @type {(one: Visibility, other: Visibility) => boolean} */
 export const isWider = (one, other) => ORDER.indexOf(one) < ORDER.indexOf(other);
@@ -35,7 +42,7 @@ export const defaultVisibility = () => me.value?.source?.privacy ?? "public";
  */
 export function replyVisibility(parent) {
   if (!parent) return "direct";
-  return isWider(parent.visibility, defaultVisibility()) ? defaultVisibility() : parent.visibility;
+  return isWider(visibilityOf(parent), defaultVisibility()) ? defaultVisibility() : visibilityOf(parent);
 }
 
 /**
@@ -114,6 +121,7 @@ export function VisibilityMark({ value, id }) {
 export const LocalMark = ({ status }) =>
   isLocalOnly(status) &&
   status.visibility !== "direct" &&
+  !status.members_only &&
   html`<span class="visibility-mark local" title=${t("This post is not sent to other servers.")}>${icon("home")} ${t("Local only")}</span>`;
 
 /** @param {{ isOn: boolean, onToggle?: () => void }} props The composer's switch. Without `onToggle` it cannot be changed. */

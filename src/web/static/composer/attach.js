@@ -7,12 +7,14 @@ import { cancel, transferOf } from "../lib/uploads.js";
 import { me } from "../me.js";
 import { notice } from "../posts.js";
 import { Signal, useSignal } from "../signal.js";
+import { site } from "../site/site.js";
 
 /** @typedef {import("../lib/uploads.js").Item} Item */
 /** @typedef {{ items: Item[], sensitive: boolean }} Media */
 
+/** The attachments that every site allows. */
 const ITEMS_MAX = 4;
-const DESCRIPTION_MAX = 1500;
+const DESCRIPTION_MAX = 10_000;
 /** Naming the types makes iPhones convert HEIC to JPEG. */
 export const PICTURE_TYPES = "image/jpeg,image/png,image/gif,image/webp,image/avif";
 const TYPES = `${PICTURE_TYPES},video/mp4,video/quicktime,video/webm,video/ogg,audio/*,.m4a,.ogg,.opus,.flac`;
@@ -46,8 +48,9 @@ const isPlayable = ({ type }) => /^(video|gifv|audio)/.test(type);
 function attach(draft, files) {
   for (const file of files) {
     const { items } = mediaOf(draft.value);
-    if (items.length >= ITEMS_MAX || (items.length > 0 && [file, ...items].some(isPlayable))) {
-      notice.set(t("A post can have up to {count} pictures, or one video or audio file.", { count: ITEMS_MAX }));
+    const count = site.value.max_attachments ?? ITEMS_MAX;
+    if (items.length >= count || (items.length > 0 && [file, ...items].some(isPlayable))) {
+      notice.set(t("A post can have up to {count} pictures, or one video or audio file.", { count }));
       return;
     }
     const key = `file-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;

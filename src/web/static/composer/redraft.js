@@ -1,6 +1,7 @@
 // Delete and redraft. The post's content waits in the outbox, like a rejected post, until it is sent again or discarded.
 
 import { get } from "../api.js";
+import { visibilityOf } from "../components/visibility.js";
 import { isLocalOnly } from "../lib/federation.js";
 import { deletePost, discardRefused, keepForRedraft } from "../outbox.js";
 import { pollText } from "../polls/poll.js";
@@ -30,14 +31,15 @@ function quotePolicyOf({ visibility, quote_approval: { automatic } }) {
  * @returns {Promise<object>} The item in the outbox.
  */
 export async function deleteForRedraft(id) {
-  const [status, { text }] = await Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
+  const [status, { text, content_type: format }] = await Promise.all(["", "/source"].map((part) => get(`/api/v1/statuses/${id}${part}`)));
   /** @type {(from: any) => object | undefined} */
   const mediaOf = (from) => (from.media_attachments.length > 0 ? mediaOfStatus(from) : undefined);
   const item = keepForRedraft({
     text,
     warning: status.spoiler_text,
     reply: status.in_reply_to_id ?? undefined,
-    visibility: status.visibility,
+    format,
+    visibility: visibilityOf(status),
     media: mediaOf(status),
     poll: status.poll ? pollOf(status) : undefined,
     quote: status.quote?.quoted_status?.id,

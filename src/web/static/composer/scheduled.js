@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, getAll, put, remove } from "../api.js";
 import { Quote } from "../components/embeds.js";
 import { Placeholders } from "../components/placeholders.js";
-import { VisibilityMark } from "../components/visibility.js";
+import { VisibilityMark, visibilityOf } from "../components/visibility.js";
 import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
@@ -17,7 +17,7 @@ import { localTime } from "./schedule.js";
  * @typedef {object} Scheduled
  * @property {string} id
  * @property {string} scheduled_at
- * @property {{ text: string, spoiler_text: string | null, visibility: string, poll: { options: string[] } | null,
+ * @property {{ text: string, spoiler_text: string | null, visibility: import("../lib/entities.js").Visibility, poll: { options: string[] } | null,
  *   in_reply_to_id: string | null, quoted_status_id: string | null }} params
  * @property {{ id: string, preview_url: string | null, description: string | null }[]} media_attachments
  * @property {string | null} error Why it could not be published.
@@ -59,7 +59,7 @@ function Item({ item, onChange }) {
   /** @param {Scheduled["media_attachments"][number]} one */
   const preview = (one) => (one.preview_url ? html`<img key=${one.id} src=${one.preview_url} alt=${one.description ?? t("Attachment")} />` : t("Audio"));
   return html`<section class="settings scheduled" data-scheduled=${id}>
-    <h2><time datetime=${at}>${shortTime(at)}</time> <${VisibilityMark} value=${params.visibility} /></h2>
+    <h2><time datetime=${at}>${shortTime(at)}</time> <${VisibilityMark} value=${visibilityOf(params)} /></h2>
     ${error && html`<p role="alert">${t("This post could not be published: {error}", { error })}</p>`}
     ${params.in_reply_to_id && html`<p class="reply-to">${icon("reply")} ${t("Replying to")}</p><${Referenced} id=${params.in_reply_to_id} />`}
     ${params.spoiler_text && html`<p dir="auto"><b>${params.spoiler_text}</b></p>`}

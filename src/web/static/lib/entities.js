@@ -28,7 +28,8 @@
  * @property {boolean} sensitive
  * @property {Attachment[]} media_attachments
  * @property {{ state: string } | null} [quote]
- * @property {false} [local_only] Present if other servers may know the post.
+ * @property {boolean} [local_only] False if other servers may know the post.
+ * @property {true} [members_only] Present if only the accounts of this site may read it.
  */
 
 /**

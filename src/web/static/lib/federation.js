@@ -5,6 +5,9 @@ import { Signal } from "../signal.js";
 /** Whether the site exchanges posts with other servers. */
 export const federates = new Signal(false);
 
+/** The domain in the site's handles, which need not be that of its address. */
+export const ownDomain = new Signal("");
+
 /** @type {(account: { acct: string }) => string} The server of a remote account. It is empty for a local one. */
 export const serverOf = ({ acct }) => acct.split("@")[1] ?? "";
 
@@ -16,6 +19,7 @@ export const isLocalOnly = (status) => Boolean(federates.value && status && stat
 
 /** @type {(text: string) => string} The other server that a handle or a URL names, if the site federates. */
 export function serverIn(text) {
+  const isUrl = /^https?:/i.test(text);
   const [, server = ""] = /^https?:\/\/([^\s/?#@]+)\S*$/i.exec(text) ?? /^@?[^\s@/:]+@([^\s@/]+\.[^\s@/]+)$/.exec(text) ?? [];
-  return federates.value && server.toLowerCase() !== location.host ? server.toLowerCase() : "";
+  return federates.value && ![location.host, !isUrl && ownDomain.value].includes(server.toLowerCase()) ? server.toLowerCase() : "";
 }

@@ -1,14 +1,22 @@
-// The Privacy section of Settings: the default post visibility, the lock, search and follower lists.
+// The Privacy section of Settings: the defaults for posts, what visitors see, the lock, search and follower lists.
 
 import { html, useState } from "../vendor/preact-htm.js";
 import { patch } from "../api.js";
 import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
+import { MARKDOWN, PLAIN, defaultFormat } from "../composer/format.js";
 import { useForm } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
 import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
 import { useSignal } from "../signal.js";
+
+/** @type {Record<string, { label: string, hint: string }>} */
+const FOR_VISITORS = {
+  unlisted: { label: t("Public and unlisted posts"), hint: t("People who are not logged in can read your public and unlisted posts.") },
+  public: { label: t("Only public posts"), hint: t("People who are not logged in here cannot read your unlisted posts. Other servers still get them, and may show them to anyone.") },
+  none: { label: t("No posts"), hint: t("People who are not logged in here see your profile, but none of your posts. Other servers still get them, and may show them to anyone.") },
+};
 
 export function PrivacySettings() {
   const account = useSignal(me);
@@ -26,6 +34,11 @@ export function PrivacySettings() {
   const onVisibility = ({ target }) => setChanges({ ...changes, source: { ...changes.source, privacy: target.value } });
   /** @param {{ target: HTMLSelectElement }} event */
   const onPolicy = ({ target }) => setChanges({ ...changes, source: { ...changes.source, quote_policy: target.value } });
+  /** @param {{ target: HTMLSelectElement }} event */
+  const onFormat = ({ target }) => setChanges({ ...changes, source: { ...changes.source, status_content_type: target.value } });
+  /** @param {{ target: HTMLSelectElement }} event */
+  const onVisitors = ({ target }) => setChanges({ ...changes, web_visibility: target.value });
+  const forVisitors = changes.web_visibility ?? account.source?.web_visibility ?? "unlisted";
   /** @param {{ target: HTMLInputElement }} event */
   const onToggle = ({ target }) => setChanges({ ...changes, [target.name]: target.checked });
   return html`<section class="settings" data-about="privacy">
@@ -43,6 +56,29 @@ export function PrivacySettings() {
           ${policyOptions()}
         </select>
       </label>
+      <label>
+        ${t("Default post format")}
+        <select name="status_content_type" value=${changes.source?.status_content_type ?? defaultFormat()} onChange=${onFormat}>
+          <option value=${PLAIN}>${t("Plain text")}</option>
+          <option value=${MARKDOWN}>${t("Format with Markdown")}</option>
+        </select>
+      </label>
+      <div>
+        <label>
+          ${t("What visitors see")}
+          <select name="web_visibility" aria-describedby="visitors-hint" value=${forVisitors} onChange=${onVisitors}>
+            ${Object.entries(FOR_VISITORS).map(([value, { label }]) => html`<option key=${value} value=${value}>${label}</option>`)}
+          </select>
+        </label>
+        <p class="hint" id="visitors-hint" aria-live="polite">${FOR_VISITORS[forVisitors].hint}</p>
+      </div>
+      <div>
+        <label class="check">
+          <input type="checkbox" name="noindex" aria-describedby="noindex-hint" checked=${changes.noindex ?? account.source?.noindex} onChange=${onToggle} />
+          ${t("Keep search engines out")}
+        </label>
+        <p class="hint" id="noindex-hint">${t("Search engines are asked to leave out your profile and posts. People can still open them.")}</p>
+      </div>
       <div>
         <label class="check">
           <input type="checkbox" name="locked" aria-describedby="locked-hint" checked=${changes.locked ?? account.locked} onChange=${onToggle} />

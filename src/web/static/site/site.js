@@ -2,7 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
-import { federates } from "../lib/federation.js";
+import { federates, ownDomain } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { findMe, me } from "../me.js";
 import { notice } from "../posts.js";
@@ -17,7 +17,10 @@ const KEPT = "site";
 /** The `name`, `description`, `icon` and `rules` that admins have set. The values of the last visit apply until they are read. */
 export const site = new Signal(JSON.parse(localStorage.getItem(KEPT) ?? "null") ?? { rules: [] });
 
-const takeFederation = () => Boolean(site.value.federation) !== federates.value && federates.set(!federates.value);
+function takeFederation() {
+  ownDomain.set(site.value.domain ?? "");
+  if (Boolean(site.value.federation) !== federates.value) federates.set(!federates.value);
+}
 takeFederation();
 site.watch(takeFederation);
 

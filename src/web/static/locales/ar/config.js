@@ -80,4 +80,6 @@ export default {
   "Send a new link": "إرسال رابط جديد",
   "Before you can post, open the link that was sent to your e-mail address.": "قبل أن تنشر، افتح الرابط المرسل إلى بريدك الإلكتروني.",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "حُفظت كلمة المرور. سُجّل خروج متصفحاتك الأخرى، وتحتفظ التطبيقات بوصولها.",
+  "Most pictures in a post (4 to 16)": "أقصى عدد للصور في المنشور (من 4 إلى 16)",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "اشتراط التوقيعات كي لا تتمكن الخوادم المحظورة من جلب المنشورات (ما زال بإمكان الزوار قراءتها)",
 };

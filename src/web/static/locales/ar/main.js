@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "رُفض تسجيلك.",
   "Username or e-mail address": "اسم المستخدم أو البريد الإلكتروني",
   "E-mail address (not shown to other users)": "البريد الإلكتروني (لا يظهر للآخرين)",
+  "Members only": "للأعضاء فقط",
+  "Visible only to people who are logged in to this site.": "مرئي فقط لمن سجّلوا الدخول إلى هذا الموقع.",
+  "Boost for followers only": "مشاركة مع المتابعين فقط",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "سيرى متابعوك فقط هذه المشاركة. يبقى ظهور المنشور نفسه كما هو.",
+  "Format with Markdown": "التنسيق باستخدام Markdown",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **عريض**، *مائل*، `شيفرة`، [نص](عنوان).",
+  "Preview": "معاينة",
 };

@@ -80,4 +80,6 @@ export default {
   "Send a new link": "Neuen Link senden",
   "Before you can post, open the link that was sent to your e-mail address.": "Öffne vor deinem ersten Beitrag den Link, der an deine E-Mail-Adresse gesendet wurde.",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "Passwort gespeichert. Deine anderen Browser sind abgemeldet, Apps behalten ihren Zugriff.",
+  "Most pictures in a post (4 to 16)": "Höchstzahl der Bilder pro Beitrag (4 bis 16)",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "Signaturen verlangen, damit gesperrte Server keine Beiträge abrufen können (Besucher können sie weiterhin lesen)",
 };

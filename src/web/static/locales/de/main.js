@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "Deine Registrierung wurde abgelehnt.",
   "Username or e-mail address": "Benutzername oder E-Mail-Adresse",
   "E-mail address (not shown to other users)": "E-Mail-Adresse (für andere nicht sichtbar)",
+  "Members only": "Nur Mitglieder",
+  "Visible only to people who are logged in to this site.": "Nur für Personen sichtbar, die auf diesem Server angemeldet sind.",
+  "Boost for followers only": "Nur für Follower boosten",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "Nur deine Follower sehen diesen Boost. Der Beitrag selbst bleibt so sichtbar wie bisher.",
+  "Format with Markdown": "Mit Markdown formatieren",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **fett**, *kursiv*, `Code`, [Text](Adresse).",
+  "Preview": "Vorschau",
 };

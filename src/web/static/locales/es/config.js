@@ -80,4 +80,6 @@ export default {
   "Send a new link": "Enviar otro enlace",
   "Before you can post, open the link that was sent to your e-mail address.": "Antes de publicar, abre el enlace enviado a tu correo electrónico.",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "Contraseña guardada. Se cerró la sesión en tus otros navegadores; las aplicaciones conservan su acceso.",
+  "Most pictures in a post (4 to 16)": "Máximo de imágenes por publicación (de 4 a 16)",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "Exigir firmas para que los servidores bloqueados no puedan obtener publicaciones (los visitantes aún pueden leerlas)",
 };

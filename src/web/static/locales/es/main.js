@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "Tu registro fue rechazado.",
   "Username or e-mail address": "Nombre de usuario o correo electrónico",
   "E-mail address (not shown to other users)": "Correo electrónico (no se muestra a otros usuarios)",
+  "Members only": "Solo miembros",
+  "Visible only to people who are logged in to this site.": "Visible solo para quienes han iniciado sesión en este sitio.",
+  "Boost for followers only": "Impulsar solo para seguidores",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "Solo tus seguidores verán este impulso. La visibilidad de la publicación no cambia.",
+  "Format with Markdown": "Dar formato con Markdown",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **negrita**, *cursiva*, `código`, [texto](dirección).",
+  "Preview": "Vista previa",
 };

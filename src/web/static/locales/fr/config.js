@@ -80,4 +80,6 @@ export default {
   "Send a new link": "Envoyer un nouveau lien",
   "Before you can post, open the link that was sent to your e-mail address.": "Avant de publier, ouvrez le lien envoyé à votre adresse e-mail.",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "Mot de passe enregistré. Vos autres navigateurs sont déconnectés, et les applications gardent leur accès.",
+  "Most pictures in a post (4 to 16)": "Nombre maximal d’images par publication (4 à 16)",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "Exiger des signatures, pour que les serveurs bloqués ne puissent pas récupérer les publications (les visiteurs peuvent toujours les lire)",
 };

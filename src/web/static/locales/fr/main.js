@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "Votre inscription a été refusée.",
   "Username or e-mail address": "Nom d’utilisateur ou adresse e-mail",
   "E-mail address (not shown to other users)": "Adresse e-mail (invisible pour les autres)",
+  "Members only": "Membres uniquement",
+  "Visible only to people who are logged in to this site.": "Visible uniquement par les personnes connectées à ce site.",
+  "Boost for followers only": "Partager avec les abonnés uniquement",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "Seuls vos abonnés verront ce partage. La visibilité de la publication ne change pas.",
+  "Format with Markdown": "Mettre en forme avec Markdown",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown : **gras**, *italique*, `code`, [texte](adresse).",
+  "Preview": "Aperçu",
 };

@@ -80,4 +80,6 @@ export default {
   "Send a new link": "リンクを再送信",
   "Before you can post, open the link that was sent to your e-mail address.": "投稿する前に、メールアドレスに届いたリンクを開いてください。",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "パスワードを保存しました。他のブラウザーはログアウトされ、アプリは引き続き使えます。",
+  "Most pictures in a post (4 to 16)": "投稿あたりの画像の上限（4〜16）",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "ブロックしたサーバーが投稿を取得できないよう署名を必須にする（訪問者は引き続き読めます）",
 };

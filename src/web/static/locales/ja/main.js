@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "登録は承認されませんでした。",
   "Username or e-mail address": "ユーザー名またはメールアドレス",
   "E-mail address (not shown to other users)": "メールアドレス（他のユーザーには非公開）",
+  "Members only": "メンバー限定",
+  "Visible only to people who are logged in to this site.": "このサイトにログインしている人だけに表示されます。",
+  "Boost for followers only": "フォロワー限定でブースト",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "このブーストはフォロワーだけに表示されます。元の投稿の公開範囲は変わりません。",
+  "Format with Markdown": "Markdown で書式を付ける",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **太字**、*斜体*、`コード`、[文字](URL)。",
+  "Preview": "プレビュー",
 };

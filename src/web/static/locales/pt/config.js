@@ -80,4 +80,6 @@ export default {
   "Send a new link": "Enviar novo link",
   "Before you can post, open the link that was sent to your e-mail address.": "Antes de publicar, abra o link enviado ao seu endereço de e-mail.",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "Senha salva. As sessões nos seus outros navegadores foram encerradas, e os apps mantêm o acesso.",
+  "Most pictures in a post (4 to 16)": "Máximo de imagens por publicação (4 a 16)",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "Exigir assinaturas, para que servidores bloqueados não possam buscar publicações (visitantes ainda podem lê-las)",
 };

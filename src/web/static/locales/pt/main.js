@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "Sua inscrição foi recusada.",
   "Username or e-mail address": "Nome de usuário ou e-mail",
   "E-mail address (not shown to other users)": "Endereço de e-mail (não aparece para outras pessoas)",
+  "Members only": "Somente membros",
+  "Visible only to people who are logged in to this site.": "Visível apenas para quem iniciou sessão neste site.",
+  "Boost for followers only": "Impulsionar só para seguidores",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "Só seus seguidores verão este impulso. A visibilidade da publicação não muda.",
+  "Format with Markdown": "Formatar com Markdown",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **negrito**, *itálico*, `código`, [texto](endereço).",
+  "Preview": "Prévia",
 };

@@ -80,4 +80,6 @@ export default {
   "Send a new link": "发送新链接",
   "Before you can post, open the link that was sent to your e-mail address.": "发帖前，请先打开发送到你邮箱的链接。",
   "Password saved. Your other browsers are logged out, and apps keep their access.": "密码已保存。你的其他浏览器已退出登录，应用仍保留访问权限。",
+  "Most pictures in a post (4 to 16)": "每条帖子的图片上限（4 到 16）",
+  "Require signatures, so that blocked servers cannot fetch posts (visitors can still read them)": "要求签名，使被屏蔽的服务器无法获取帖子（访客仍可阅读）",
 };

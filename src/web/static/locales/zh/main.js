@@ -315,4 +315,11 @@ export default {
   "Your sign-up was declined.": "你的注册申请未通过。",
   "Username or e-mail address": "用户名或邮箱地址",
   "E-mail address (not shown to other users)": "邮箱地址（其他用户不可见）",
+  "Members only": "仅限成员",
+  "Visible only to people who are logged in to this site.": "仅登录本站的人可见。",
+  "Boost for followers only": "仅向关注者转发",
+  "Only your followers will see this boost. The post itself stays as visible as it is.": "只有你的关注者能看到这次转发。原帖的可见范围不变。",
+  "Format with Markdown": "使用 Markdown 排版",
+  "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown：**粗体**、*斜体*、`代码`、[文字](网址)。",
+  "Preview": "预览",
 };
