@@ -15,11 +15,11 @@ export class Site {
   #turn = 0;
 
   /** Starts a site that ends with the test `t`. One with an HTTPS URL has the settings of a real site. */
-  static async start(t, url, hosts = ["a", "b", "c"]) {
+  static async start(t, url, hosts = ["a", "b", "c"], handleDomain = undefined) {
     const site = new Site();
     const { hostname, protocol } = new URL(url);
     const { address } = await lookup(hostname);
-    Object.assign(site, { url, hosts, address, folder: resolve(hostname), isSecure: protocol === "https:" });
+    Object.assign(site, { url, hosts, handleDomain, address, folder: resolve(hostname), isSecure: protocol === "https:" });
     const balancer = createServer((client) => site.#forward(client)).listen(site.isSecure ? 443 : 80, address);
     t.after(async () => {
       balancer.close();
@@ -63,6 +63,7 @@ export class Site {
       [federation]
       enabled = true
       allow_http = ${!this.isSecure}
+      ${this.handleDomain ? `handle_domain = "${this.handleDomain}"` : ""}
       ${this.hosts.map(host).join("")}\n`;
   }
 
@@ -108,6 +109,7 @@ export class Site {
   /** Registers an account, and waits until other servers can find it. Its `uri` is that of its actor. */
   async register(name) {
     const user = new User(this.url, name);
+    if (this.handleDomain) user.handle = `${name}@${this.handleDomain}`;
     const { client_id, client_secret } = await user.send("apps", APP);
     const grant = { client_id, client_secret, grant_type: "client_credentials", scope: APP.scopes };
     user.token = (await user.send("/oauth/token", grant)).access_token;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { openSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { test } from "node:test";
 import { confide, converse } from "./conversation.js";
 import { Site } from "./site.js";
@@ -40,6 +41,22 @@ test("snac2", async (t) => {
     // snac2 calls every post that is not public private.
     assert.equal((await confide(ann, sam, "direct")).visibility, "private");
     assert.equal((await confide(sam, ann, "direct")).visibility, "direct");
+  });
+
+  await t.test("an account with its handle at another domain follows and is followed", async (t) => {
+    const url = "http://social.split.test";
+    const redirect = createServer((request, response) => response.writeHead(301, { location: url + request.url }).end()).listen(80, "127.0.6.2");
+    t.after(() => redirect.close());
+    const eve = await (await Site.start(t, url, ["a"], "split.test")).register("eve");
+    await sam.follow("eve@split.test");
+    const { id } = await eve.follow(sam.handle);
+    await until(async () => (await eve.relationship(id)).followed_by, true);
+
+    await eve.post("**bold** from the other domain", { content_type: "text/markdown" });
+    assert.match((await sam.sees("bold from the other domain")).content, /<strong>bold<\/strong>/);
+    await sam.post("@eve@split.test welcome");
+    const greeting = await eve.sees("welcome");
+    await until(() => eve.notified(greeting), ["mention"]);
   });
 
   await t.test("every post arrives once although the delivering host is killed", async () => {
