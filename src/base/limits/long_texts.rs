@@ -13,7 +13,7 @@ pub const PROFILE_EXTRAS_BYTES_MAX: usize = 80 << 10;
 /// Bytes of a write request and a record's value before version 17: the longest text, four attachments, a poll and the recipients.
 pub const LARGE_BODY_BYTES_MAX: usize = LONG_TEXT_BYTES_MAX + 4 * ATTACHMENT_BYTES_MAX + (16 << 10);
 /// Bytes of an entry with the largest payload, its ids and its dependencies. A longer entry is invalid.
-pub const LARGE_ENTRY_BYTES_MAX: usize = super::WIDE_BODY_BYTES_MAX + (16 << 10);
+pub const LARGE_ENTRY_BYTES_MAX: usize = super::wide::WIDE_BODY_BYTES_MAX + (16 << 10);
 /// Bytes of a request's frame. A longer frame closes the connection.
 pub const REQUEST_FRAME_BYTES_MAX: usize = 404 << 10;
 /// Bytes of all edits of one post. They share a row, which a snapshot sends in one frame. Hosts that cannot reach each

@@ -16,6 +16,7 @@ pub use super::operator_record::OperatorRecord;
 use super::posts::post::PostId;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
+use super::users::preferences::WebVisibility;
 use crate::model::media::attachment;
 use gaggle_base::convert::join;
 use gaggle_base::id::{Hashtag, PostText, PublicKey, UserId};
@@ -263,6 +264,18 @@ impl Record {
 
 /// A record that is not deleted: its key, the timestamp of its last write, and its value.
 pub type Item = (RecordKey, Hlc, Value);
+
+impl WebVisibility {
+    /// The choice that a record holds. An unknown one must not widen an audience.
+    pub fn of(value: Value) -> Self {
+        if value == Value::Off { Self::Unlisted } else { value.get().unwrap_or(Self::None) }
+    }
+
+    /// The value of its record. The default has none, so that a site without other choices needs no checks.
+    pub fn value(self) -> Value {
+        if self == Self::Unlisted { Value::Off } else { Value::of(&self) }
+    }
+}
 
 #[cfg(test)]
 mod tests {

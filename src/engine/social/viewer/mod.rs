@@ -8,6 +8,7 @@
 //! or an approval counts only once readers see it. The simulator checks this in `tests/sim`.
 
 mod access;
+mod admitted;
 pub(crate) mod consent;
 pub(crate) mod embeds;
 pub(crate) mod event;
@@ -26,8 +27,9 @@ mod tests;
 
 pub(crate) use crate::social::tables::follows::Follows;
 pub(crate) use access::{Viewer, unknown_post};
+pub(crate) use admitted::Admitted;
 pub(crate) use interests::Interests;
-pub(crate) use outsiders::{Admitted, web_visibility};
+pub(crate) use outsiders::web_visibility;
 pub(crate) use reader::{Filter, Reader};
 pub(crate) use render::Renderer;
 pub(crate) use rendered::Rendered;

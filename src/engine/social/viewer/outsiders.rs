@@ -4,52 +4,25 @@
 //! that has none of them pays two lookups for each anonymous read.
 
 use super::access::Viewer;
+use super::admitted::Admitted;
 use crate::replica::keys;
 use crate::replica::rows::{self, Table};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
-use crate::social::tables::records::{self, RecordRow};
-use crate::social::tables::topic::{MEMBERS_ONLY, Topic};
+use crate::social::tables::records::RecordRow;
+use crate::social::tables::remote;
+use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{names, remote};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{PostId, Presentation};
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::preferences::WebVisibility;
 
 /// The newest items of a list among which hidden ones are subtracted from its count.
 const RECOUNTED_MAX: usize = 2_000;
-
-/// Which of the posts without an audience a reader may see.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Admitted {
-    Member,
-    /// It is no member, but the site hides nothing from it at present.
-    All,
-    /// All but those for members only. It is an account at another server, or a client that would take them for public.
-    Federated,
-    /// Of those, only what their authors show to anonymous clients.
-    Anonymous,
-}
-
-impl Admitted {
-    /// That of a reader.
-    pub(super) fn of(view: View<'_>, user: UserId, scope: Scope) -> Self {
-        let rows = view.rows;
-        let account = names::registration(rows, user).map(|(_, row)| row);
-        if account.as_ref().is_some_and(|account| !account.is_remote()) && scope == Scope::All {
-            return Self::Member;
-        }
-        if account.is_none() && records::is_in_use(rows, Collection::WebVisibility) {
-            return Self::Anonymous;
-        }
-        if rows.has_any(Table::Topics, &[MEMBERS_ONLY], &[MEMBERS_ONLY + 1]) { Self::Federated } else { Self::All }
-    }
-}
 
 /// What an account shows to anonymous clients. A change counts as soon as the host stores it.
 pub(crate) fn web_visibility(view: View<'_>, user: UserId) -> WebVisibility {

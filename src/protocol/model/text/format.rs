@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use super::length::shorten_local_mentions;
 use super::markdown::verbatim_ranges;
-use super::{Markup, remote_mentions, shorten_local_mentions};
+use super::markup::Markup;
+use super::syntax::remote_mentions;
 use gaggle_base::id::PostText;
 
 /// How the text of a post is read.

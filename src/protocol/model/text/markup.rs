@@ -6,7 +6,8 @@
 use minicbor::{Decode, Encode};
 
 use super::markdown::{Element, Token, tokens};
-use super::{Part, Syntax, remote_mentions};
+use super::part::Part;
+use super::syntax::{Syntax, remote_mentions};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::PostText;
 

@@ -122,7 +122,7 @@ pub struct Profile {
     /// Which of its posts anonymous clients see. Only in the viewer's own profile, and only if it hides some.
     #[n(25)]
     #[doc(hidden)]
-    pub web_visibility: Option<super::preferences::WebVisibility>,
+    pub web_visibility: Option<super::web_visibility::WebVisibility>,
     /// `Some(true)` if staff have barred its login. Only they get this.
     #[n(231)]
     #[doc(hidden)]

@@ -18,3 +18,4 @@ pub mod standing;
 pub mod strike;
 pub(crate) mod totp;
 pub mod wave;
+mod web_visibility;

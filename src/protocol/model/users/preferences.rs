@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::account::Profile;
+pub use super::web_visibility::WebVisibility;
 use crate::model::posts::post::NewPost;
 use crate::model::posts::post::{Presentation, Visibility};
 use crate::model::posts::quote::QuotePolicy;
-use crate::model::record::Value;
 use gaggle_base::convert;
 
 /// The account settings that only apps use.
@@ -28,44 +28,6 @@ pub struct Preferences {
     pub markdown: Option<bool>,
     /// The name-value fields shown on the profile.
     pub fields: Vec<(String, String)>,
-}
-
-/// Which of an account's posts anonymous clients see. The names are GoToSocial's.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, minicbor::Encode, minicbor::Decode)]
-#[serde(rename_all = "snake_case")]
-#[cbor(index_only)]
-pub enum WebVisibility {
-    /// Public and unlisted posts.
-    #[default]
-    #[n(0)]
-    Unlisted,
-    /// Only public posts.
-    #[n(1)]
-    Public,
-    /// No posts.
-    #[n(2)]
-    None,
-}
-
-impl WebVisibility {
-    /// The choice that a record holds. An unknown one must not widen an audience.
-    pub fn of(value: Value) -> Self {
-        if value == Value::Off { Self::Unlisted } else { value.get().unwrap_or(Self::None) }
-    }
-
-    /// The value of its record. The default has none, so that a site without other choices needs no checks.
-    pub fn value(self) -> Value {
-        if self == Self::Unlisted { Value::Off } else { Value::of(&self) }
-    }
-
-    /// Whether it covers a post with these display options.
-    pub fn shows(self, options: Option<&Presentation>) -> bool {
-        match self {
-            Self::Unlisted => true,
-            Self::Public => options.is_none_or(|options| !options.unlisted),
-            Self::None => false,
-        }
-    }
 }
 
 /// What a new post takes from its author's preferences, beside a language that it lacks.
