@@ -3,7 +3,7 @@
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
-use super::outsiders::Admitted;
+use super::admitted::Admitted;
 use super::preferences::Preferences;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
@@ -36,7 +36,8 @@ type MayHave = fn(&PostDetails, UserId) -> bool;
 /// The toggles that a post shows for its viewer.
 const MARKS: [(Collection, MayHave); 4] = [
     (Collection::Like, |details, _| details.likes > 0),
-    (Collection::Boost, |details, _| details.boosts > 0),
+    // A boost for followers only is not counted.
+    (Collection::Boost, |_, _| true),
     (Collection::Bookmark, |_, _| true),
     (Collection::Pin, |details, user| details.user == user),
 ];
