@@ -202,6 +202,9 @@ fn only_followers_see_a_followers_only_boost() {
     let boost = bob.call("POST", &format!("{}/reblog", path_of(&post)), "", &json!({"visibility": "private"}));
     assert_eq!([&boost["visibility"], &boost["reblog"]["visibility"]], ["private", "public"]);
     read_until(&mut home, &text(&boost["id"]));
+    // A repeat must not make it public.
+    assert_eq!(bob.get(&path_of(&post))["reblogged"], true);
+    assert_eq!(bob.call("POST", &format!("{}/reblog", path_of(&post)), "", &json!({}))["visibility"], "private");
 
     let own = format!("/api/v1/accounts/{}", bob.id);
     let paths = [format!("{own}/statuses"), path_of(&boost), format!("{}/reblogged_by", path_of(&post))];
@@ -247,6 +250,28 @@ fn a_disabled_account_cannot_log_in_while_its_posts_stay() {
 
     assert_eq!(ann.call("POST", &format!("{admin}/enable"), "", &json!({}))["disabled"], false);
     assert_eq!(attempts().map(|(status, _)| status), [200; 3]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_marks_a_scheduled_post_for_members_and_has_every_undo_of_a_boost() {
+    let site = Site::start();
+    block_in_place(|| {
+        let [ann, bob] = site.users(["ann", "bob"]);
+        let later = json!({"status": "soon", "members_only": true, "scheduled_at": "2090-01-01T00:00:00Z"});
+        ann.call("POST", "/api/v1/statuses", "", &later);
+        let path = path_of(&ann.post("worth a boost"));
+        for (action, visibility) in [("reblog", "public"), ("unreblog", "public"), ("reblog", "private")] {
+            bob.call("POST", &format!("{path}/{action}"), "", &json!({"visibility": visibility}));
+        }
+    });
+    let values = |export: &str, setting: &str, key: &str| -> Vec<Value> {
+        let lines = export.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        lines.filter(|line| line["setting"] == setting).map(|line| line[key].clone()).collect()
+    };
+
+    // An older importer would publish it.
+    assert_eq!(values(&site.gaggle(&["export"]).await.out, "scheduled_post", "v"), [5]);
+    assert_eq!(values(&site.gaggle(&["export", "--no-private-posts"]).await.out, "boost", "value"), [false]);
 }
 
 /// The fixture is the export of a site on which Ann has used everything that needs line version 5.

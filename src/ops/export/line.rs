@@ -318,7 +318,8 @@ impl Line {
         let is_new_collection = matches!(&event, Event::Set { setting, .. } if setting.since() > VERSION_1_CLUSTER);
         let members_only = if let Payload::Post(post) = &item.payload { post.extension.members_only } else { None };
         let content_type = is_markdown(&item.payload).then(|| Format::Markdown.media_type().to_owned());
-        let v = if members_only.or(item.is_private_boost).is_some() || content_type.is_some() || event.is_version_5() {
+        let is_narrow = members_only.or(item.is_private_boost).is_some();
+        let v = if is_narrow || content_type.is_some() || is_version_5(&item.payload) {
             VERSION_5
         } else if is_version_4 {
             VERSION_4
@@ -475,16 +476,13 @@ fn is_markdown(payload: &Payload) -> bool {
         || matches!(payload, Payload::Revision(revision) if revision.change.markup.is_some())
 }
 
-impl Event {
-    /// Whether an account or a record needs line version 5.
-    fn is_version_5(&self) -> bool {
-        match self {
-            Self::Person { registered } => registered.as_str().len() > limits::SHORT_NAME_CHARS_MAX,
-            Self::Set { setting, .. } => setting.since() >= limits::VERSION_17,
-            Self::Post { .. } | Self::Edit { .. } | Self::Delete { .. } => false,
-        }
-    }
+/// Whether an account or a record needs line version 5. The value of a record may be a scheduled post for members only.
+fn is_version_5(payload: &Payload) -> bool {
+    matches!(payload, Payload::Register(account) if account.name.as_str().len() > limits::SHORT_NAME_CHARS_MAX)
+        || matches!(payload, Payload::Record(record) if record.since() >= limits::VERSION_17)
+}
 
+impl Event {
     /// The event for a record. `about` is the name of its subject.
     fn of_record(Record { collection, key, value, .. }: &Record, about: &str) -> Self {
         let mut person = None;

@@ -150,9 +150,13 @@ fn edits_missing_post(rows: &dyn Rows, payload: &Payload) -> bool {
 }
 
 /// Whether an entry is a boost that is for followers only, or says that it is. Other visibilities of boosts are not exported.
+///
+/// An undo is none, because it may end an earlier public boost.
 fn is_of_private_boost(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool {
-    matches!(payload, Payload::Record(Record { collection: Collection::Boost | Collection::BoostVisibility, key, .. })
-        if remote::is_boost_restricted(rows, user, key))
+    let Payload::Record(Record { collection, key, value, .. }) = payload else { return false };
+    matches!(collection, Collection::Boost | Collection::BoostVisibility)
+        && *value != Value::Off
+        && remote::is_boost_restricted(rows, user, key)
 }
 
 /// The audience of the restricted post that an entry creates, revises or marks.
