@@ -27,8 +27,9 @@ fn markdown_becomes_html_that_mastodon_keeps() {
         ("**a** *b* ~~c~~ `<d>`\ne", "<p><strong>a</strong> <em>b</em> <del>c</del> <code>&lt;d&gt;</code><br />e</p>"),
         (
             "# Title\n> q\n\n3. x\n4. y",
-            r#"<p><strong>Title</strong></p><blockquote><p>q</p></blockquote><ol start="3"><li>x</li><li>y</li></ol>"#,
+            r#"<p><strong>Title</strong></p><blockquote><p>q</p></blockquote><ol start="3"><li>x </li><li>y </li></ol>"#,
         ),
+        ("a [1]\n\n[2]: note", "<p>a [1]</p><p>[2]: note</p>"),
         ("```\na\n  b\n```", "<pre><code>a<br />  b</code></pre>"),
         ("<script>alert(1)</script> <b>", "<p>&lt;script&gt;alert(1)&lt;/script&gt; &lt;b&gt;</p>"),
         ("[run](javascript:alert(1))", "<p>run (javascript:alert(1))</p>"),

@@ -164,7 +164,8 @@ fn tags(element: &Element) -> [&'static str; 2] {
         Element::CodeBlock => ["<pre><code>", "</code></pre>"],
         Element::List(None) => ["<ul>", "</ul>"],
         Element::List(Some(_)) => ["<ol>", "</ol>"],
-        Element::Item => ["<li>", "</li>"],
+        // Some apps drop these tags, and would join the words of two items.
+        Element::Item => ["<li>", " </li>"],
         Element::Emphasis => ["<em>", "</em>"],
         Element::Strong => ["<strong>", "</strong>"],
         Element::Strikethrough => ["<del>", "</del>"],

@@ -1,17 +1,19 @@
 //! Reads the Markdown of a post as a flat list of tokens, from which both its plain text and its HTML are written.
 //!
 //! It differs from CommonMark where people who write posts would be surprised: a line break stays one, HTML is text, a
-//! picture is a link, one tilde strikes nothing through, and no sign inside a name, hashtag, emoji or URL is markup.
+//! picture is a link, one tilde strikes nothing through, and no sign inside a name, hashtag, emoji or URL is markup. A
+//! footnote such as `[1]: https://example.org` stays visible, and so defines no link.
 
 use std::ops::Range;
 
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag};
 use url::Url;
 
-use super::{Part, Syntax, remote_mentions};
+use super::part::Part;
+use super::syntax::{Syntax, remote_mentions};
 
 /// The signs that can be hidden from the parser, each with its stand-in. No post has those, because they are controls.
-const MASKS: [(char, char); 4] = [('_', '\u{1}'), ('*', '\u{2}'), ('~', '\u{3}'), ('<', '\u{4}')];
+const MASKS: [(char, char); 5] = [('_', '\u{1}'), ('*', '\u{2}'), ('~', '\u{3}'), ('<', '\u{4}'), (':', '\u{5}')];
 /// Deeper elements are ignored, so that no reader's program runs out of stack.
 const DEPTH_MAX: usize = 16;
 
@@ -84,6 +86,9 @@ fn masked(source: &str) -> String {
 
         let before = &source[..at];
         let after = &source[at + 1..];
+        if sign == ':' {
+            return if before.ends_with(']') { *stand_in } else { sign };
+        }
         let is_text = names.peek().is_some_and(|name| name.contains(&at))
             || (sign == '~' && !before.ends_with('~') && !after.starts_with('~'))
             || (sign == '<' && !after.starts_with("http://") && !after.starts_with("https://"));
