@@ -259,6 +259,8 @@ async fn summary(visitor: Visitor) -> ApiResult {
     let is_wide = visitor.gateway.may_support(gaggle_base::capability::WIDE_LIMITS).await;
     json(&json!({
         "max_attachments": if is_wide { visitor.gateway.attachments_max() } else { limits::POST_ATTACHMENTS_MAX },
+        // The web UI offers them only then, because the gateway of an earlier release would ignore their parameters.
+        "narrow_audiences": visitor.gateway.may_support(gaggle_base::capability::NARROW_AUDIENCES).await,
         "post_limit": {"chars": limit.chars, "bytes": limit.bytes},
         "name": info.name(),
         "description": info.get("description"),

@@ -5,6 +5,8 @@ import { icon } from "../icons.js";
 import { isLocalOnly } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
+import { site } from "../site/site.js";
+import { useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
 /** @typedef {import("../lib/entities.js").Visibility | "members"} Visibility The API has a flag for the last one. */
@@ -77,12 +79,13 @@ export const visibilityOptions = (levels) => levels.map((level) => html`<option 
  * @param {(value: Visibility) => void} [props.onChange] Omitted if the visibility cannot be changed.
  */
 export function VisibilitySelect({ value, hintId, onChange }) {
+  const { narrow_audiences: hasMembers } = useSignal(site);
   /** @param {{ target: HTMLSelectElement }} event */
   const change = ({ target }) => onChange?.(/** @type {Visibility} */ (target.value));
   return html`<label class="visibility-select ${value}">
     ${icon(LEVELS[value].symbol)}
     <select name="visibility" aria-label=${t("Visibility")} aria-describedby=${hintId} value=${value} disabled=${!onChange} onChange=${change}>
-      ${visibilityOptions(ORDER)}
+      ${visibilityOptions(ORDER.filter((level) => level !== "members" || hasMembers || level === value))}
     </select>
   </label>`;
 }

@@ -10,6 +10,7 @@ import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
 import { useSignal } from "../signal.js";
+import { site } from "../site/site.js";
 
 /** @type {Record<string, { label: string, hint: string }>} */
 const FOR_VISITORS = {
@@ -20,6 +21,7 @@ const FOR_VISITORS = {
 
 export function PrivacySettings() {
   const account = useSignal(me);
+  const { narrow_audiences: canHide } = useSignal(site);
   // Only what the user has changed is sent, so a stale tab cannot undo a setting made on another device.
   const [changes, setChanges] = useState({});
   const { onSubmit, isBusy, error } = useForm(async () => {
@@ -63,7 +65,7 @@ export function PrivacySettings() {
           <option value=${MARKDOWN}>${t("Format with Markdown")}</option>
         </select>
       </label>
-      <div>
+      <div hidden=${!canHide}>
         <label>
           ${t("What visitors see")}
           <select name="web_visibility" aria-describedby="visitors-hint" value=${forVisitors} onChange=${onVisitors}>
@@ -72,7 +74,7 @@ export function PrivacySettings() {
         </label>
         <p class="hint" id="visitors-hint" aria-live="polite">${FOR_VISITORS[forVisitors].hint}</p>
       </div>
-      <div>
+      <div hidden=${!canHide}>
         <label class="check">
           <input type="checkbox" name="noindex" aria-describedby="noindex-hint" checked=${changes.noindex ?? account.source?.noindex} onChange=${onToggle} />
           ${t("Keep search engines out")}
