@@ -110,8 +110,9 @@ impl Reader {
         if site.client.account_record(author, Collection::WebVisibility, RecordKey::Own).await? == Value::Off {
             return Ok(());
         }
-        let account = signer::fetch(&mut Fetcher::new(site), parts, &signature).await?;
-        if !account.state.is_suspended {
+        // A signer that cannot be verified gets what an anonymous client gets.
+        let account = signer::fetch(&mut Fetcher::new(site), parts, &signature).await;
+        if let Some(account) = account.ok().filter(|account| !account.state.is_suspended) {
             self.user = account.user;
             self.client = account.client;
         }
@@ -228,11 +229,10 @@ async fn collection(
         }
         ("following", _) => return Ok(follows(profile.following)),
         ("outbox", None) => {
-            return Ok(respond(outgoing::ordered_collection(
-                &id,
-                profile.posts.into(),
-                Some(&format!("{id}?before=now")),
-            )));
+            // The author may hide posts from an anonymous reader.
+            let is_anonymous = reader.user == UserId::NOBODY;
+            let count = if is_anonymous { reader.client.profile(Some(by)).await?.posts } else { profile.posts };
+            return Ok(respond(outgoing::ordered_collection(&id, count.into(), Some(&format!("{id}?before=now")))));
         }
         ("outbox", Some(before)) => (Timeline::By(by), before),
         ("featured", _) => (Timeline::PinnedBy(by), None),

@@ -195,7 +195,8 @@ fn body_max(path: &str) -> usize {
     match path {
         "/api/gaggle/admin/site" => 3 * LONG_BODY_MAX,
         "/api/v1/accounts/update_credentials" | "/api/v1/profile" => LONG_BODY_MAX,
-        _ if path.starts_with("/api/v1/statuses") => LONG_BODY_MAX,
+        "/api/gaggle/statuses/preview" => LONG_BODY_MAX,
+        _ if path.starts_with("/api/v1/statuses") || path.starts_with("/api/v1/media/") => LONG_BODY_MAX,
         _ if path.ends_with("/inbox") => gaggle_federation::limits::DOCUMENT_BYTES_MAX,
         _ => BODY_MAX,
     }

@@ -45,6 +45,7 @@ fn a_post_that_is_hidden_from_visitors_needs_a_signature(Neighbours { dot, near,
     let outbox = json!(format!("{}?before=now", text(&near.fetch(&uri(dot))["outbox"])));
     assert_eq!([&post["uri"], &post["url"]].map(|url| fetch_status(dot, url)), [404; 2]);
     assert!(!near.fetch(&outbox).to_string().contains("not for visitors"));
+    assert_eq!(near.fetch(&near.fetch(&uri(dot))["outbox"])["totalItems"], 0);
     // A server fetches a boosted post as an actor that this site has never seen.
     for (name, url) in [("one", &post["uri"]), ("two", &post["url"]), ("three", &outbox)] {
         near.actor(name, json!({"type": "Application"}));
