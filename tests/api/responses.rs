@@ -72,8 +72,7 @@ fn check_posts(ann: &App, bob: &App) {
     let contents: Vec<&str> = versions.as_array().unwrap().iter().map(|one| one["content"].as_str().unwrap()).collect();
     assert!(contents.len() == 2 && contents[0].contains("tea for") && contents[1] == "<p>coffee</p>", "{contents:?}");
     check("a version", &versions[0], VERSION);
-    // Boosts are public, so a narrower visibility is rejected.
-    let (status, answer) = bob.ask("POST", &format!("{path}/reblog"), "{\"visibility\": \"private\"}");
+    let (status, answer) = bob.ask("POST", &format!("{path}/reblog"), "{\"visibility\": \"direct\"}");
     assert_eq!(status, 422, "{answer}");
     let boost = bob.call("POST", &format!("{path}/reblog"), "", &json!({"visibility": "unlisted"}));
     check("a boost", &boost, STATUS);
@@ -467,7 +466,7 @@ fn check_errors(ann: &App) {
         let (_, answer) = ann.ask(method, path, &long);
         assert!(text(&answer["error"]).contains("is 10 characters too long"), "{method}: {answer}");
     }
-    for (field, length, limit) in [("display_name", 51, "50 characters"), ("note", 1_001, "1,000 characters")] {
+    for (field, length, limit) in [("display_name", 101, "100 characters"), ("note", 5_001, "5,000 characters")] {
         let texts = json!({field: "x".repeat(length)}).to_string();
         let (_, answer) = ann.ask("PATCH", "/api/v1/accounts/update_credentials", &texts);
         assert!(text(&answer["error"]).contains(limit), "{field}: {answer}");

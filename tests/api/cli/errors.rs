@@ -29,7 +29,7 @@ async fn invalid_arguments_are_rejected_and_change_nothing() {
     refused(&cluster, &["leave", "ann"], 4, "not-joined", "ann").await;
     refused(&cluster, &["leave", "ann", "--as", "bob"], 4, "not-joined", "ann").await;
 
-    refused(&cluster, &["login", &"a".repeat(33)], 2, "usage", "32").await;
+    refused(&cluster, &["login", &"a".repeat(65)], 2, "usage", "64").await;
     refused(&cluster, &["login", ""], 2, "usage", "").await;
     refused(&cluster, &["login", "two words"], 2, "usage", "").await;
     refused(&cluster, &["login", "bell\u{7}"], 2, "usage", "").await;

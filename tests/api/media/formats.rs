@@ -90,7 +90,7 @@ fn check_rejections(app: &App) {
         let (found, error) = send_form(app, "POST", "/api/v2/media", &[("file", &file)], &[]);
         assert!(found == status && text(&error["error"]).contains(cause), "{cause}: {found} {error}");
     }
-    for (name, value) in [("focus", "2,0".to_owned()), ("description", "x".repeat(1_501))] {
+    for (name, value) in [("focus", "2,0".to_owned()), ("description", "x".repeat(10_001))] {
         assert_eq!(send_form(app, "POST", "/api/v1/media", &[("file", &photo)], &[(name, &value)]).0, 422, "{name}");
     }
     let anonymous = App::at(app.gateways.clone(), "");

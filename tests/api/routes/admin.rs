@@ -45,7 +45,7 @@ fn check_roles([ann, moe, bob, _]: &[App; 4]) {
         (moe, "POST", format!("v1/admin/accounts/{}/action", ann.id), "type=suspend", 403),
         (moe, "POST", format!("v1/admin/accounts/{}/action", moe.id), "type=suspend", 403),
         (moe, "POST", format!("v1/admin/accounts/{}/action", ann.id), "type=silence", 403),
-        (moe, "POST", format!("v1/admin/accounts/{}/action", bob.id), "type=disable", 422),
+        (moe, "POST", format!("v1/admin/accounts/{}/action", ann.id), "type=disable", 403),
         (ann, "DELETE", format!("gaggle/admin/roles/{}", ann.id), "", 422),
     ] {
         assert_eq!(call(app, method, &path, form).status, status, "{method} {path}");

@@ -61,7 +61,7 @@ fn the_number_of_current_follows_is_limited() {
         whom.0[..8].copy_from_slice(&seq.saturating_sub(repeated).to_be_bytes());
         entry("b", seq, 2_000 + seq, 1, &format!("join-{seq}"), follow_payload(whom, Value::On))
     };
-    let joins: Vec<Entry> = (1..limits::SUBJECTS_MAX as u64 + repeated - 1).map(join).collect();
+    let joins: Vec<Entry> = (1..limits::FOLLOWS_MAX as u64 + repeated - 1).map(join).collect();
     assert_eq!(host.write(Write::Batch(batch("b", 1, &joins))), WriteOutcome::Done);
     host.join(1, "bob");
     assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("carl"))), ErrorCode::BadRequest);

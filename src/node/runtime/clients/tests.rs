@@ -105,7 +105,7 @@ async fn a_client_frame_over_the_limit_closes_the_connection_with_a_reason() {
     assert!(matches!(soon(end.client_events.recv()).await, Some(Event::Request { client: of, .. }) if of == client));
     // Its length is enough. The connection may be closed before the rest could be sent.
     caller.say(&request_of(limits::REQUEST_FRAME_BYTES_MAX + 1)[..100]).await;
-    let reason = "a frame of 180225 bytes is over the limit of 180224".to_owned();
+    let reason = "a frame of 413697 bytes is over the limit of 413696".to_owned();
     assert_eq!(soon(caller.link.closed()).await, CloseReason::Peer { code: Some(CloseCode::BadFrame), reason });
     let closed = soon(end.client_events.recv()).await;
     assert!(matches!(closed, Some(Event::Input(Input::ClientClosed { client: of })) if of == client), "{closed:?}");

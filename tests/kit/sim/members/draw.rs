@@ -93,7 +93,7 @@ impl Draw<'_> {
             0..20 => self.post(),
             20..40 => Some(self.relation()),
             40..50 => self.change(),
-            72..78 => self.narrow(),
+            72..82 => self.narrow(),
             50..60 => {
                 let action = all_posts_of(self.other_name.clone());
                 Some(if self.dice.chance(OLD_CLIENTS) { Action { v2: None, ..action } } else { action })
@@ -218,12 +218,12 @@ impl Draw<'_> {
                 Collection::WebVisibility,
                 [WebVisibility::None, WebVisibility::Public][usize::from(self.user.0[0] % 2)].value(),
             ),
-            (1..6, Some(post)) => Operation::set_post(Collection::Boost, post.clone(), Value::On),
-            (_, _) => Operation::set_post(
-                Collection::BoostVisibility,
-                self.any_post()?,
-                Value::Text("private".parse().unwrap()),
-            ),
+            (1..7, Some(post)) => Operation::set_post(Collection::Boost, post.clone(), Value::On),
+            (_, _) => {
+                let open = self.history.posts.iter().filter(|(_, post)| !post.intent.visibility.is_restricted());
+                let post = self.dice.pick(&Vec::from_iter(open.map(|(id, _)| id)))?.clone();
+                Operation::set_post(Collection::BoostVisibility, post, Value::Text("private".parse().unwrap()))
+            }
         };
         Some(self.write(op))
     }
