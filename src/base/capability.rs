@@ -124,3 +124,5 @@ pub const NARROW_AUDIENCES: u16 = limits::VERSION_17;
 pub const WIDE_LIMITS: u16 = limits::VERSION_17;
 /// Handles may have another domain than the site.
 pub const HANDLE_DOMAIN: u16 = limits::VERSION_17;
+/// A site can take another server over, and keep its identities.
+pub const TAKEOVER: u16 = limits::VERSION_17;

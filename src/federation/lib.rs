@@ -27,4 +27,4 @@ pub use model::{
 pub use origin::{authority, http_url, same_origin};
 pub use parse::{ParseError, parse};
 pub use url::Url;
-pub use vocabulary::{MEDIA_TYPE, PUBLIC};
+pub use vocabulary::{MEDIA_TYPE, PUBLIC, is_activity_type};

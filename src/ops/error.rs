@@ -36,16 +36,16 @@ impl Error {
         Self { cause, message: message.to_string(), hint: None, line: None }
     }
 
-    pub(super) fn failed(message: impl ToString) -> Self {
+    pub fn failed(message: impl ToString) -> Self {
         Self::new(Cause::Failed, message)
     }
 
-    pub(super) fn invalid(message: impl ToString) -> Self {
+    pub fn invalid(message: impl ToString) -> Self {
         Self::new(Cause::Invalid, message)
     }
 
     #[must_use]
-    pub(super) fn hint(self, hint: impl Into<String>) -> Self {
+    pub fn hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
     }
 

@@ -3,7 +3,7 @@
 use std::fs::{DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
@@ -84,6 +84,25 @@ impl MediaFolder {
             let message = format!("{} is damaged", self.path.join(content.hash.to_string()).display());
             return Err(Error::invalid(message).hint("export it again, or remove it to import its post without it"));
         }
+        self.push_content(file, content).await
+    }
+
+    /// Stores the file with any name in the cluster, as it is. The inner error is why it cannot be read.
+    pub async fn copy(&self, name: &Path, content_type: &str) -> Result<io::Result<FileRef>, Error> {
+        let path = self.path.join(name);
+        let hashed = tokio::task::spawn_blocking(move || {
+            let file = File::open(path)?;
+            disk::content_of(&file).map(|content| (file, content))
+        });
+        let (file, content) = match hashed.await? {
+            Ok(hashed) => hashed,
+            Err(error) => return Ok(Err(error)),
+        };
+        self.push_content(file, content).await?;
+        Ok(Ok(FileRef::from_parts(content.hash, content.bytes, content_type.to_owned())))
+    }
+
+    async fn push_content(&self, file: File, content: Content) -> Result<Pushed, Error> {
         match self.peers.push(file, content, self.copies).await.synced {
             0 => Err(Error::failed(format!("no host accepts the media file {}", content.hash))
                 .hint("check the hosts' versions and free space with `gaggle status`, then import again")),

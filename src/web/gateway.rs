@@ -280,6 +280,9 @@ impl CurrentGateway {
 /// Runs the background work that depends on the settings, until it is dropped.
 async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<Arc<CurrentCertificate>>) {
     let mut services = JoinSet::new();
+    let former = Arc::clone(&gateway.former);
+    let client = gateway.client();
+    services.spawn(async move { former.load_once(&client).await });
     services.spawn(jobs::waves::worker(me).run(&gateway));
     services.spawn(jobs::worker(&gateway, me).run(&gateway));
     services.spawn(jobs::auto_delete::Clocks::default().run(&gateway));

@@ -16,8 +16,13 @@ const USER_BYTES: usize = 7;
 const TIMESTAMP_DIGITS: usize = 19;
 const ACCOUNT_DIGITS: usize = 17;
 
-/// The account id of a user.
+/// The account id of a user. An account of a former server keeps the one that it had.
 pub fn of_user(user: UserId) -> String {
+    crate::former::account(user).map_or_else(|| short(user), |account| account.id.clone())
+}
+
+/// The number that a user's id starts with.
+pub fn short(user: UserId) -> String {
     let mut bytes = [0; 8];
     bytes[8 - USER_BYTES..].copy_from_slice(&user.0[..USER_BYTES]);
     u64::from_be_bytes(bytes).to_string()
@@ -29,6 +34,9 @@ pub fn user_ref(id: &str) -> Option<String> {
 }
 
 fn user_bytes(id: &str) -> Option<[u8; USER_BYTES]> {
+    if let Some(user) = crate::former::user_with_id(id) {
+        return user.0.first_chunk().copied();
+    }
     let bytes = id.parse::<u64>().ok()?.to_be_bytes();
     (bytes[0] == 0).then(|| bytes[1..].try_into().ok())?
 }
@@ -48,7 +56,7 @@ pub fn last_user(mut user: UserId) -> UserId {
 
 /// The place of an account in a list where several have one timestamp. It stays valid if the account leaves the list.
 pub fn of_position(at: Hlc, user: UserId) -> String {
-    format!("{:0TIMESTAMP_DIGITS$}{:0>ACCOUNT_DIGITS$}", at.0, of_user(user))
+    format!("{:0TIMESTAMP_DIGITS$}{:0>ACCOUNT_DIGITS$}", at.0, short(user))
 }
 
 /// The timestamp and the [`first_user`] in an id from [`of_position`].
@@ -76,6 +84,17 @@ pub fn timestamp_of(id: u64) -> Hlc {
 /// The date from which a client has built an id, if it has.
 pub fn date_in(id: u64) -> Option<Wall> {
     (0x0100_0000_0000_0000..0x1000_0000_0000_0000).contains(&id).then(|| Wall((id >> 16) * 1_000))
+}
+
+/// The date in a ULID, which some servers use as ids: its first ten characters are milliseconds in Crockford's base 32.
+pub fn date_of_ulid(id: &str) -> Option<Wall> {
+    const DIGITS: &str = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+    if id.len() != 26 {
+        return None;
+    }
+    let digits: Vec<usize> = id.chars().map(|digit| DIGITS.find(digit)).collect::<Option<_>>()?;
+    let millis = digits.iter().take(10).fold(0, |number, digit| number << 5 | *digit as u64);
+    Some(Wall(millis * 1_000))
 }
 
 /// The post or boost that a status id names.

@@ -29,6 +29,7 @@
 //! | `links` | which hosts reach each other, for the status |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
+//! | `former` | the ids and URIs that accounts keep from a server that the site has taken over |
 
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
@@ -41,6 +42,7 @@ pub mod entities;
 pub mod error;
 pub mod federation;
 mod floating;
+pub mod former;
 mod gateway;
 pub mod ids;
 pub mod jobs;

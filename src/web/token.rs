@@ -13,6 +13,8 @@ use gaggle_client::{random_bytes, read_code, token_key};
 
 /// The prefix that marks the token of a sign-up.
 const SIGN_UP_PREFIX: &str = "p.~";
+/// What precedes a secret that is the whole token of a former server.
+const FORMER_MARK: &str = "!";
 
 /// The scopes of an app's token that lists none. Each may look up its own user.
 fn scopes_of_kind(kind: &str) -> Option<Scopes> {
@@ -36,13 +38,37 @@ pub struct Token {
 impl Token {
     /// Creates a random token for an app. `app` is empty for a sign-up that names no app.
     pub fn new(scopes: Scopes, app: &str) -> ApiResult<Self> {
+        Ok(Self::of(Self::text_of(scopes, &secret()?, app), scopes))
+    }
+
+    fn text_of(scopes: Scopes, secret: &str, app: &str) -> String {
         let kind = match ["read", "write"].map(|scope| scopes.widened().allows(scope)) {
             [true, true] => "a",
             [false, true] => "w",
             [true, false] => "r",
             [false, false] => "i",
         };
-        Ok(Self::of(format!("{kind}.{}.{app}.{}", secret()?, scopes.to_hex()), scopes))
+        format!("{kind}.{secret}.{app}.{}", scopes.to_hex())
+    }
+
+    /// The text of a former server's token without that token, which takes the place of the secret.
+    pub fn pattern_of_former(scopes: Scopes, app: &str) -> String {
+        Self::text_of(scopes, FORMER_MARK, app)
+    }
+
+    /// The same for an app's own token.
+    pub fn pattern_of_former_app(app: &str) -> String {
+        format!("app.{app}.{FORMER_MARK}")
+    }
+
+    /// Completes such a pattern.
+    pub fn text_of_former(pattern: &str, token: &str) -> String {
+        pattern.replacen(FORMER_MARK, &format!("{FORMER_MARK}{token}"), 1)
+    }
+
+    /// The token as its app knows it.
+    pub fn as_issued(&self) -> &str {
+        self.text.split('.').nth(1).and_then(|secret| secret.strip_prefix(FORMER_MARK)).unwrap_or(&self.text)
     }
 
     fn of(text: String, scopes: Scopes) -> Self {

@@ -70,7 +70,7 @@ async fn old_markers_and_a_removed_secret_leave_every_host_after_nine_days() {
     let client = Client::connect(cluster.options().identity(identity)).await.unwrap();
     client.write(Operation::register("ann".parse().unwrap())).await.unwrap();
     let markers = (0..30).map(|number| (Collection::HomeRead, Value::Text(number.to_string().parse().unwrap())));
-    let secrets = [Value::of(&Totp { secret: SECRET.to_vec() }), Value::Off].map(|value| (Collection::Totp, value));
+    let secrets = [Value::of(&Totp::new(SECRET.to_vec())), Value::Off].map(|value| (Collection::Totp, value));
     for (collection, value) in markers.chain(secrets) {
         client.write(Operation::set_own(collection, value)).await.unwrap();
     }

@@ -90,6 +90,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-17-acts.txt", "9b984916b53358532c32d1d96e2697ee7032652420f72c6c3c857604097c2be9"),
     ("host-version-17.txt", "3deb3c26997fe9080b2a5438b1a3aca72dba69fff8272b079b0d197db99f58ba"),
     ("wire-17-loops.txt", "169fc71ee8121c0da92f2feb8a798bc5f09509a4ca529aeb072df6f2b9b09d18"),
+    ("wire-17-takeover.txt", "22776702cb4f54fe4aae75a2666bc06c67110501611b06b23b555b57383cf123"),
     ("wire-17-formats.txt", "ea12232252be48f43cec13b93755f411c811df7dbac42568c638a11d56c267e8"),
     ("export-5.txt", "706c075dab32b1f5542557b49c30ed30fa0b96bbec566734842a29c33aed954a"),
 ];

@@ -24,3 +24,7 @@ pub const WIDE_EDITS_MAX: usize = 100;
 pub const FOLLOWS_MAX: usize = 10_000;
 /// The custom emoji of a site.
 pub const WIDE_EMOJI_MAX: usize = 5_000;
+/// The length of the stored hash of a password, and of a bcrypt hash that a takeover has brought.
+pub const PASSWORD_HASH_CHARS: usize = 32;
+/// See [`PASSWORD_HASH_CHARS`].
+pub const BCRYPT_HASH_CHARS: usize = 60;

@@ -184,6 +184,7 @@ const GROUPS: &[Group] = &[
                     entry::<data::import::Import>("import"),
                     entry::<data::mirror::Mirror>("mirror"),
                     entry::<data::store::Store>("store"),
+                    entry::<data::takeover::Takeover>("takeover"),
                 ],
             },
             Row {

@@ -125,7 +125,7 @@ pub use gaggle_protocol::model::users::wave;
 pub use gaggle_protocol::model::users::{auto_delete, entrance};
 #[doc(hidden)]
 pub use gaggle_protocol::model::{
-    consent, delivery as delivery_model, federation as federation_model, relay, remote, tagged,
+    consent, delivery as delivery_model, federation as federation_model, former, relay, remote, tagged,
 };
 #[doc(hidden)]
 pub use gaggle_protocol::model::{requests::notification_filter, users::site_notice};

@@ -17,6 +17,7 @@ const FEATURES: &[&[Declaration]] = &[
     crate::social::entrance::COLLECTIONS,
     crate::social::federation::collections::COLLECTIONS,
     crate::social::filters::COLLECTIONS,
+    crate::social::former::COLLECTIONS,
     crate::social::graph::collections::COLLECTIONS,
     crate::hosts::collections::COLLECTIONS,
     crate::tasks::collections::COLLECTIONS,

@@ -134,6 +134,11 @@ impl<'a> Context<'a> {
         is_remote_key(&self.key)
     }
 
+    /// Whether it is imported for an account of a former server, which brings its credentials and its name.
+    pub(crate) fn is_takeover(&self) -> bool {
+        self.is_import() && gaggle_protocol::model::former::is_former_key(&self.key)
+    }
+
     /// Whether the write is imported. It was admitted once already, so most checks do not apply.
     pub fn is_import(&self) -> bool {
         self.rules.source == Source::Import

@@ -19,7 +19,7 @@ use gaggle_protocol::model::text;
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
     // An app has no account, a user sets the password before registering, and the parts of a remote profile come first.
-    let precedes_account = source == Source::Door && request.collection.has(Flag::PrecedesAccount);
+    let precedes_account = source != Source::Person && request.collection.has(Flag::PrecedesAccount);
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
 

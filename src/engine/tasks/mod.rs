@@ -48,7 +48,7 @@ fn check_operator(user: UserId) -> Result<(), Refusal> {
 pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) -> Result<JobPage, Refusal> {
     check_operator(user)?;
     let mut page = JobPage::default();
-    if meta::version(view.rows) >= capability::JOBS {
+    if meta::version(view.rows) >= capability::JOBS && !crate::social::former::is_unfinished(view.rows) {
         read_due(view, now, &mut page);
         read_misdated(view, now, &mut page);
         page.due.extend(bulk::jobs(view));

@@ -11,8 +11,6 @@ use crypto_primes::{Flavor, is_prime};
 use ring::error::Unspecified;
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::der;
-
 const EXPONENT: U2048 = U2048::from_u32(65537);
 
 /// A new private key in PKCS #8 format.
@@ -21,9 +19,7 @@ pub(super) fn pkcs8() -> Result<Vec<u8>, Unspecified> {
         let a = prime()?;
         let b = prime()?;
         if let Some(key) = private_key(&a.max(b), &a.min(b)) {
-            let algorithm = der::write(der::SEQUENCE, &[der::RSA]);
-            let key = der::write(der::OCTET_STRING, &[&key]);
-            return Ok(der::write(der::SEQUENCE, &[&integer(&U2048::ZERO), &algorithm, &key]));
+            return Ok(super::encoding::pkcs8(&key));
         }
     }
 }
@@ -55,12 +51,5 @@ fn private_key(p: &U2048, q: &U2048) -> Option<Vec<u8>> {
     let dp = inverse(&EXPONENT, p1)?;
     let dq = inverse(&EXPONENT, q1)?;
     let fields = [&U2048::ZERO, &p.wrapping_mul(q), &EXPONENT, &d, p, q, &dp, &dq, &inverse(q, *p)?];
-    Some(der::write(der::SEQUENCE, &[&fields.map(integer).concat()]))
-}
-
-fn integer(value: &U2048) -> Vec<u8> {
-    let bytes: Vec<u8> = value.to_be_bytes().iter().copied().skip_while(|byte| *byte == 0).collect();
-    // DER integers are signed, and zero has one byte.
-    let sign: &[u8] = if bytes.first().is_none_or(|byte| *byte >= 0x80) { &[0] } else { &[] };
-    der::write(der::INTEGER, &[sign, &bytes])
+    Some(super::encoding::integers(&fields.map(|field| field.to_be_bytes().to_vec())))
 }

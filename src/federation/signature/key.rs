@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use data_encoding::BASE64;
 use ring::rand::SystemRandom;
 use ring::signature::{
     ED25519, RSA_PKCS1_2048_8192_SHA256, RSA_PKCS1_SHA256, RsaKeyPair, UnparsedPublicKey, VerificationAlgorithm,
@@ -37,10 +36,7 @@ impl SigningKey {
 
     /// The public key as SPKI in PEM format, for `publicKeyPem`.
     pub fn public_pem(&self) -> String {
-        let key = der::write(der::BIT_STRING, &[&[0], self.0.public().as_ref()]);
-        let spki = der::write(der::SEQUENCE, &[&der::write(der::SEQUENCE, &[der::RSA]), &key]);
-        let lines: String = spki.chunks(48).map(|line| BASE64.encode(line) + "\n").collect();
-        format!("-----BEGIN PUBLIC KEY-----\n{lines}-----END PUBLIC KEY-----\n")
+        super::encoding::public_pem(self.0.public().as_ref())
     }
 
     #[expect(
@@ -61,9 +57,7 @@ impl fmt::Debug for SigningKey {
 }
 
 pub(super) fn verify(pem: &str, message: &[u8], signature: &[u8]) -> bool {
-    // Some servers replace the newlines with spaces, or use the wrong label.
-    let body: String = pem.split("-----").nth(2).unwrap_or_default().split_whitespace().collect();
-    let Ok(bytes) = BASE64.decode(body.as_bytes()) else { return false };
+    let Some(bytes) = super::encoding::pem_content(pem) else { return false };
     let (algorithm, key) = read_spki(&bytes).unwrap_or((&RSA_PKCS1_2048_8192_SHA256, &bytes));
     UnparsedPublicKey::new(algorithm, key).verify(message, signature).is_ok()
 }

@@ -4,6 +4,7 @@
 
 mod cavage;
 mod der;
+pub mod encoding;
 mod generate;
 mod key;
 mod request;

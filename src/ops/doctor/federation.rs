@@ -9,17 +9,17 @@ use serde_json::Value;
 
 use super::finding::{Finding, bad, good};
 use crate::error::Error;
-use crate::federation::{handle_domain, pinned_handle_domain, pinned_url};
+use crate::federation::handle_domain;
 use crate::topology_file::TopologyFile;
 use gaggle_base::topology::FederationConfig;
 use gaggle_client::v2::Client;
+use gaggle_client::v2::federation_model::FederationSite;
+use gaggle_client::v2::former::FormerAccount;
 use gaggle_federation::discovery::WebFinger;
 use gaggle_federation::{MEDIA_TYPE, authority, http_url, same_origin};
 use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder, with_causes};
 
 const CHECK: &str = "federation";
-/// The name of the actor that signs the site's fetches.
-const SERVER_ACTOR: &str = "gaggle.site";
 /// How long the cluster may take to respond, and the site for each document.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
@@ -33,17 +33,18 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
         findings.push(bad(CHECK, message, "it is for tests; run `gaggle config unset federation.allow_http`"));
     }
     match read_pinned(file).await {
-        Ok(Some((pinned, domain))) => {
-            if pinned != config.url {
+        Ok(Some(site)) => {
+            let pinned = &site.url;
+            if *pinned != config.url {
                 let message = format!("other servers know this site as {pinned}, but web.url is {}", config.url);
                 findings.push(bad(CHECK, message, format!("run `gaggle config set web.url {pinned}`")));
             }
             let hint = "check the DNS record and the certificate, and that a proxy passes on every path";
-            findings.push(match discover(&pinned).await {
+            findings.push(match discover(&site).await {
                 Ok(()) => good(CHECK, format!("WebFinger, the server actor and NodeInfo respond at {pinned}")),
                 Err(problem) => bad(CHECK, format!("other servers cannot discover this site: {problem}"), hint),
             });
-            findings.extend(check_handles(config, &pinned, &domain).await);
+            findings.extend(check_handles(config, &site).await);
         }
         Ok(None) => {
             let hint = "a gateway does that once most hosts are up and all are upgraded; see `gaggle status`";
@@ -57,24 +58,26 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
     findings
 }
 
-/// The site's URL and the domain of its handles.
-async fn read_pinned(file: &TopologyFile) -> Result<Option<(String, String)>, Error> {
+/// The site's identity.
+async fn read_pinned(file: &TopologyFile) -> Result<Option<FederationSite>, Error> {
     let client = Client::connect(file.operator_options()?.timeout(RESPONSE_TIMEOUT)).await?;
-    let pinned = async { Ok(pinned_url(&client).await?.zip(pinned_handle_domain(&client).await?)) }.await;
+    let pinned = client.values_if_supported::<FederationSite>().await;
     client.close().await;
-    pinned
+    Ok(pinned?.pop())
 }
 
 /// Finds nothing if the handles have the domain of the site's URL, as they are meant to.
-async fn check_handles(config: &FederationConfig, base: &str, domain: &str) -> Vec<Finding> {
+async fn check_handles(config: &FederationConfig, site: &FederationSite) -> Vec<Finding> {
+    let base = &site.url;
+    let domain = &handle_domain(base, site.handle_domain.as_deref());
     let mut findings = Vec::new();
     if let Some(wanted) = config.handle_domain.as_ref().filter(|wanted| *wanted != domain) {
         let message = format!("other servers know the handles at {domain}, but federation.handle_domain is {wanted}");
         findings.push(bad(CHECK, message, format!("run `gaggle config set federation.handle_domain {domain}`")));
     }
-    if domain != handle_domain(base, None) {
+    if *domain != handle_domain(base, None) {
         let hint = format!("redirect /.well-known/webfinger at {domain} to {base}, with its query");
-        findings.push(match follow_handle(base, domain).await {
+        findings.push(match follow_handle(site, domain).await {
             Ok(()) => good(CHECK, format!("WebFinger at {domain} leads to {base}")),
             Err(problem) => bad(CHECK, format!("other servers cannot find the handles at {domain}: {problem}"), hint),
         });
@@ -83,19 +86,21 @@ async fn check_handles(config: &FederationConfig, base: &str, domain: &str) -> V
 }
 
 /// Looks up a handle at its domain, which must pass the request on or redirect it to the site.
-async fn follow_handle(base: &str, domain: &str) -> Result<(), String> {
+async fn follow_handle(site: &FederationSite, domain: &str) -> Result<(), String> {
+    let base = &site.url;
+    let FormerAccount { uri: actor, name, .. } = site.actor();
     let origin = format!("{}://{domain}", base.split(':').next().unwrap_or_default());
     let http = HttpClientBuilder::for_urls(&[base, &origin], RESPONSE_TIMEOUT).and_then(HttpClientBuilder::build);
     let http = http.map_err(|error| error.to_string())?;
 
-    let mut url = format!("{origin}/.well-known/webfinger?resource=acct:{SERVER_ACTOR}@{domain}");
+    let mut url = format!("{origin}/.well-known/webfinger?resource=acct:{name}@{domain}");
     if let Some(location) = redirect(&http, &url).await {
         if !location.starts_with(&format!("{base}/")) {
             return Err(format!("{url} redirects to {location}"));
         }
         url = location;
     }
-    check_webfinger(&http, &url, &format!("{base}/actor")).await
+    check_webfinger(&http, &url, &actor).await
 }
 
 /// Where a URL redirects to, if it does.
@@ -112,13 +117,14 @@ async fn check_webfinger(http: &HttpClient, url: &str, actor: &str) -> Result<()
 }
 
 /// Takes the steps of another server, and returns the first problem.
-async fn discover(base: &str) -> Result<(), String> {
+async fn discover(identity: &FederationSite) -> Result<(), String> {
+    let base = &identity.url;
+    let FormerAccount { uri: actor, name, .. } = identity.actor();
     let site = http_url(base).ok_or_else(|| format!("{base} is not a valid URL"))?;
     let http = HttpClientBuilder::for_urls(&[base], RESPONSE_TIMEOUT).and_then(HttpClientBuilder::build);
     let http = http.map_err(|error| error.to_string())?;
-    let actor = format!("{base}/actor");
 
-    let url = format!("{base}/.well-known/webfinger?resource=acct:{SERVER_ACTOR}@{}", authority(&site));
+    let url = format!("{base}/.well-known/webfinger?resource=acct:{name}@{}", authority(&site));
     check_webfinger(&http, &url, &actor).await?;
     let document = get(&http, &actor, MEDIA_TYPE).await?;
     if document["id"] != *actor || !document["publicKey"]["publicKeyPem"].is_string() {

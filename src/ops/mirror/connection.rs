@@ -138,7 +138,7 @@ impl Connector {
     }
 
     /// A warning for the operator if the `sslmode` lets an attacker on the network impersonate the server.
-    pub(super) fn warning(&self) -> Option<&'static str> {
+    pub fn warning(&self) -> Option<&'static str> {
         let is_open = |server: &Server| match server.mode {
             Mode::Allow | Mode::Prefer => true,
             Mode::Require => !tls::has_roots(&self.parameters),
@@ -151,7 +151,7 @@ impl Connector {
 
     /// Connects to the first server that accepts, with a warning if it fell back to plaintext.
     /// The error has the reasons of all attempts.
-    pub(super) async fn connect(&self) -> Result<(Database, Option<&'static str>), Error> {
+    pub async fn connect(&self) -> Result<(Database, Option<&'static str>), Error> {
         let mut errors: Vec<Error> = Vec::new();
         for server in &self.servers {
             let attempts: &[SslMode] = match server.mode {
@@ -297,7 +297,7 @@ fn shared_config(parameters: &Parameters) -> Result<Config, Error> {
 }
 
 /// Formats an error with its sources, because the library's own message says little.
-pub(super) fn describe(error: &tokio_postgres::Error) -> String {
+pub fn describe(error: &tokio_postgres::Error) -> String {
     let causes = std::iter::successors(Some(error as &dyn std::error::Error), |error| error.source());
     format!("database: {}", causes.map(ToString::to_string).collect::<Vec<_>>().join(": "))
 }

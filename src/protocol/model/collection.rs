@@ -409,6 +409,14 @@ collections! {
         /// An account that cannot log in or act, while its posts stay.
         Disabled = 191,
     }
+    since gaggle_base::capability::TAKEOVER => {
+        /// How the server that the site has taken over has published the account with this id.
+        FormerAccount = 192,
+        /// The private key of that account.
+        FormerKey = 193,
+        /// What an id, a path or a token of that server is now, by its hash.
+        Alias = 194,
+    }
 }
 
 impl Serialize for Collection {

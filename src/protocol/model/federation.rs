@@ -6,6 +6,7 @@ use minicbor::{Decode, Encode};
 
 use super::activity_id::Purpose;
 use super::consent::{Interaction, QuoteDecision};
+use super::former::{self, Takeover};
 use super::key::key_of;
 use super::posts::poll::Poll;
 use super::posts::post::{PostId, Presentation, Visibility};
@@ -20,7 +21,7 @@ use gaggle_base::time::{Hlc, Wall, micros};
 /// The key of the only [`FederationSite`] record.
 pub const SITE_KEY: UserId = UserId::NOBODY;
 
-/// The site's identity towards other servers. It is written once. It has no `Debug`, because it holds a private key.
+/// The site's identity towards other servers. Only a takeover replaces it. It has no `Debug`, because it holds a private key.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct FederationSite {
@@ -33,6 +34,25 @@ pub struct FederationSite {
     /// The domain in its handles, if that is not the host of its URL. Since cluster version 17.
     #[n(2)]
     pub handle_domain: Option<String>,
+    /// Set if the site has taken another server over. Since cluster version 17.
+    #[n(3)]
+    pub takeover: Option<Takeover>,
+}
+
+impl FederationSite {
+    /// The actor that signs the site's fetches. No account can have its name.
+    pub fn actor(&self) -> former::FormerAccount {
+        if let Some(takeover) = &self.takeover {
+            return takeover.actor.clone();
+        }
+        let uri = format!("{}/actor", self.url);
+        former::FormerAccount {
+            key_id: format!("{uri}#main-key"),
+            uri,
+            name: "gaggle.site".to_owned(),
+            id: String::new(),
+        }
+    }
 }
 
 /// The URI of a local account. It has no name, which a merge could change.
@@ -74,9 +94,19 @@ impl Object {
         if let Self::Post(post) = self { Some(post) } else { None }
     }
 
-    /// The inverse of [`account_uri`] and [`post_uri`].
+    /// The inverse of [`account_uri`] and [`post_uri`]. It also reads the URIs of a [`former`] server.
     pub fn of_local_uri(base: &str, uri: &str) -> Option<Self> {
-        let path = uri.strip_prefix(base)?.strip_prefix("/@~")?;
+        let path = uri.strip_prefix(base)?;
+        if let Some((actor, rest)) = former::split_at_actor(path) {
+            let user = former::former_user(&format!("{base}{actor}"));
+            if rest.is_empty() {
+                return Some(Self::Account(user));
+            }
+            let (post, rest) = former::split_at_post(user, rest)?;
+            return rest.is_empty().then_some(Self::Post(post));
+        }
+
+        let path = path.strip_prefix("/@~")?;
         match path.split_once('/') {
             None => path.parse().ok().map(Self::Account),
             Some((user, slug)) => {
@@ -518,6 +548,9 @@ pub enum FederationQuery {
     /// An account on the server of this one that may read a restricted post: `Option<UserId>`. Version 16.
     #[n(24)]
     ReaderAtServer(#[n(0)] UserId, #[n(1)] PostId),
+    /// The text of each of up to 100 [aliases](former::Alias), by their keys: `Vec<Option<String>>`. Version 17.
+    #[n(25)]
+    Aliases(#[n(0)] Vec<UserId>),
 }
 
 /// Part of a list.

@@ -9,6 +9,7 @@ pub mod collection;
 pub mod consent;
 pub mod delivery;
 pub mod federation;
+pub mod former;
 pub mod job;
 mod key;
 pub mod media;

@@ -75,6 +75,14 @@ impl OperatorRecord for FederationSite {
     const COLLECTION: Collection = Collection::FederationSite;
 }
 
+impl OperatorRecord for super::former::FormerAccount {
+    const COLLECTION: Collection = Collection::FormerAccount;
+}
+
+impl OperatorRecord for super::former::FormerKey {
+    const COLLECTION: Collection = Collection::FormerKey;
+}
+
 impl OperatorRecord for DomainRule {
     const COLLECTION: Collection = Collection::DomainRule;
 }

@@ -224,8 +224,14 @@ impl Record {
                 })
             }
             (Value::Typed(_), Collection::FederationSite) => {
-                self.value.get().is_some_and(|site: super::federation::FederationSite| site.handle_domain.is_some())
+                self.value.get().is_some_and(|site: super::federation::FederationSite| {
+                    site.handle_domain.is_some() || site.takeover.is_some()
+                })
             }
+            (Value::Typed(_), Collection::Totp) => {
+                self.value.get().is_some_and(|totp: super::users::access::Totp| totp.former_codes.is_some())
+            }
+            (Value::Text(hash), Collection::Password) => hash.as_str().chars().count() > limits::PASSWORD_HASH_CHARS,
             (_, _) => attachment::need_version_17(self.attachment().as_slice()),
         }
     }

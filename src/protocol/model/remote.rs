@@ -291,6 +291,15 @@ pub struct RemoteActor {
     pub profile: Body,
 }
 
+impl RemoteActor {
+    /// The name in its registration, which only the search for accounts uses. Other servers allow more characters than we do.
+    pub fn registered_name(&self) -> Option<gaggle_base::id::UserName> {
+        let (name, _) = self.handle.split_once('@').filter(|_| self.handle.len() <= limits::HANDLE_BYTES_MAX)?;
+        let plain = name.chars().map(|char| if char.is_ascii_alphanumeric() { char } else { '_' });
+        plain.take(32).collect::<String>().parse().ok()
+    }
+}
+
 /// A remote account as apps show it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]

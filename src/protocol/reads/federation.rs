@@ -21,6 +21,11 @@ pub fn uris(objects: Vec<Object>) -> Read<Vec<Option<String>>> {
     Read::tagged(Query::Federation(FederationQuery::Uris(objects)))
 }
 
+/// The text of each of up to 100 aliases of a former server.
+pub fn aliases(keys: Vec<UserId>) -> Read<Vec<Option<String>>> {
+    Read::tagged(Query::Federation(FederationQuery::Aliases(keys)))
+}
+
 /// A local or remote account, even if it is suspended.
 pub fn account(user: UserId) -> Read<Option<AccountState>> {
     Read::tagged(Query::Federation(FederationQuery::Account(user)))

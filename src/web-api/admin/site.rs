@@ -12,6 +12,7 @@ use gaggle_base::time::Hlc;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::admin_model::DOCUMENTS;
+use gaggle_client::v2::admin_model::HIDE_TIMELINES;
 use gaggle_client::v2::admin_model::{AccountView, Announcement, SiteInfo, Text};
 use gaggle_client::v2::{Attachment, Collection, Operation, RecordKey, Value, reads, shortcode};
 use gaggle_media::Purpose;
@@ -28,7 +29,7 @@ use gaggle_web::server::staff::{Admin, Event, Staff};
 const CONTACT_ACCOUNT: &str = "contact_account";
 
 /// Each setting, with the most characters if it is a single line.
-const SETTINGS: [(&str, Option<usize>); 9] = [
+const SETTINGS: [(&str, Option<usize>); 10] = [
     ("name", Some(60)),
     ("description", Some(300)),
     ("about", None),
@@ -38,6 +39,7 @@ const SETTINGS: [(&str, Option<usize>); 9] = [
     ("contact_email", Some(200)),
     (CONTACT_ACCOUNT, Some(200)),
     (published_blocks::SETTING, None),
+    (HIDE_TIMELINES, None),
 ];
 
 pub(super) fn routes() -> ApiRoutes {
@@ -90,7 +92,7 @@ async fn show(Admin(staff): Admin) -> ApiResult {
 fn clean(name: &str, text: &str, line_chars_max: Option<usize>) -> ApiResult<String> {
     let label = name.replace('_', " ");
     let mut text = convert::plain(text).trim().to_owned();
-    if name == published_blocks::SETTING {
+    if [published_blocks::SETTING, HIDE_TIMELINES].contains(&name) {
         return match text.as_str() {
             "true" | "1" => Ok("true".to_owned()),
             "false" | "0" | "" => Ok(String::new()),

@@ -4,11 +4,11 @@ use crate::common::domain;
 use gaggle_archive::ListKind;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::personal::AccountOptions;
 use gaggle_client::v2::{Collection, PageOf, PostView, Profile, Query, Related, Timeline, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::former::post_uri;
 use gaggle_web::server::caller::Caller;
 
 /// The posts that are read at once.

@@ -20,7 +20,6 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::Place;
-use gaggle_client::v2::federation_model::{account_uri, post_uri};
 use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Query, Timeline, Visibility, reads};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_net::tasks::spawn_blocking;
@@ -29,6 +28,7 @@ use gaggle_web::entities::attachment::{ORIGINAL, file_name};
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::former::{account_uri, post_uri};
 use gaggle_web::server::caller::Caller;
 
 const CONTEXT: &str = "https://www.w3.org/ns/activitystreams";

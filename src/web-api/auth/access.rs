@@ -81,6 +81,10 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
 /// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
 pub(crate) async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
     caller.gateway.rate_limits.new_password(token.key())?;
+    if let Some(typed) = &params.current_password {
+        Box::pin(gaggle_web::oauth::former::rehash(&caller.gateway, caller.principal, &caller.me()?.name, typed))
+            .await?;
+    }
     let current = caller.client.own_text(Collection::Password).await?;
     if current.is_empty() {
         return Ok(());

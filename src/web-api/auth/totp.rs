@@ -58,7 +58,7 @@ async fn turn_on(caller: Caller, Params((params, passwords)): Params<(TurnOnPara
         return Err(ApiError::unprocessable("Set a password first"));
     }
     let secret = BASE32_NOPAD.decode(params.secret.as_bytes()).ok().filter(|secret| secret.len() == SECRET_BYTES);
-    let totp = Totp { secret: secret.ok_or_else(|| ApiError::invalid("Secret must be 32 characters of Base32"))? };
+    let totp = Totp::new(secret.ok_or_else(|| ApiError::invalid("Secret must be 32 characters of Base32"))?);
     if !totp.is_current(&params.otp_attempt.replace(' ', ""), caller.client.cluster_time()) {
         return Err(ApiError::unprocessable("This code is wrong. Check the time on your phone, and try the next code"));
     }

@@ -104,7 +104,7 @@ async fn members(
     Params((page, Limit { limit })): Params<(PageParams, Limit)>,
 ) -> ApiResult {
     let mut found = caller.client.list_members(find(&caller, &id).await?.0).await?;
-    let number = |profile: &Profile| ids::of_user(profile.user).parse::<u64>().ok();
+    let number = |profile: &Profile| ids::short(profile.user).parse::<u64>().ok();
     found.sort_by_key(|profile| Reverse(profile.user));
     if limit.as_deref() == Some("0") {
         return accounts_response(&caller, &found).await;
@@ -117,7 +117,7 @@ async fn members(
         found.drain(..found.len().saturating_sub(limit));
     }
     found.truncate(limit);
-    let id = |profile: &Profile| ids::of_user(profile.user);
+    let id = |profile: &Profile| ids::short(profile.user);
     let links =
         Links { newest: found.first().map(id), oldest: found.last().filter(|_| has_more).map(id), arrived: None };
     Ok(with_links(accounts_response(&caller, &found).await?, &caller, &uri, links))

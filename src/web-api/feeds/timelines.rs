@@ -61,6 +61,7 @@ impl PublicFilter {
 }
 
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
+    caller.check_timelines().await?;
     // A cluster that does not federate may be too old for the other two, and has few remote posts or none.
     let timeline = match (filter.timeline(), Site::of(&caller.gateway)) {
         (timeline, Some(_)) => timeline,
@@ -88,6 +89,7 @@ async fn hashtag(
     uri: Uri,
     Params((page, filter, public)): Params<(PageParams, TagFilter, PublicFilter)>,
 ) -> ApiResult {
+    caller.check_timelines().await?;
     if public.timeline() == Timeline::Remote && caller.gateway.federation.is_none() {
         return Ok(empty_list());
     }

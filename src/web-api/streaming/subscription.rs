@@ -98,6 +98,7 @@ impl Subscription {
         if matches!(list, StreamKind::Home | StreamKind::Notifications | StreamKind::Direct) {
             caller.me()?;
         }
+        caller.check_timelines().await?;
         if let StreamKind::List(id) = list {
             caller.me()?;
             crate::feeds::lists::find(caller, &id.to_string()).await?;

@@ -5,13 +5,14 @@ use serde_json::json;
 
 use crate::auth::access::confirm_password;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::{Object, account_uri};
+use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::remote::Migration;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_federation::discovery::Handle;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::site::Site;
 use gaggle_web::federation::{moves, resolve};
+use gaggle_web::former::account_uri;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};

@@ -13,13 +13,13 @@ use crate::entities::content::Renderer;
 use crate::entities::dates::{day, wall_time};
 use crate::entities::{emoji, remote, role};
 use crate::error::{ApiError, ApiResult};
+use crate::former::{self, account_uri};
 use crate::ids;
 use gaggle_base::convert;
 pub use gaggle_base::limits::{FIELD_CHARS_MAX, FIELDS_MAX};
 use gaggle_client::text::Format;
 use gaggle_client::text::{Part, Syntax};
 pub use gaggle_client::v2::Preferences;
-use gaggle_client::v2::federation_model::account_uri;
 use gaggle_client::v2::remote::{RemoteProfile, VerifiedLink, without_markup};
 use gaggle_client::v2::{MediaFiles, Profile, SitePictures, Visibility};
 use gaggle_federation::{html, http_url};
@@ -69,7 +69,8 @@ pub fn default_visibility(profile: &Profile) -> Visibility {
 pub(super) fn username(profile: &Profile) -> String {
     let name = profile.name.split('@').next().unwrap_or_default();
     let spelled = profile.remote.as_ref().and_then(|remote| remote.username.clone());
-    spelled.filter(|spelled| spelled.to_lowercase() == name).unwrap_or_else(|| handle(name))
+    let spelled = spelled.filter(|spelled| spelled.to_lowercase() == name);
+    spelled.or_else(|| former::spelling(profile.user, name)).unwrap_or_else(|| handle(name))
 }
 
 /// The name with that domain.
@@ -205,12 +206,13 @@ fn with_remote_fields<'a>(local: Entity<'a>, profile: &Profile, of: &RemoteProfi
 fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity<'a> {
     let Profile { user, name, display_name, about, last_post, posts, following, followers, locked, .. } = profile;
     let id = ids::of_user(*user);
-    let name = handle(name);
+    let name = former::spelling(*user, name).unwrap_or_else(|| handle(name));
     let url = format!("{base}/@{name}");
     let uploaded = |picture: Option<&MediaFiles>| original_url(picture?, *user, base);
     // Only an animation has a preview.
     let still = |picture: Option<&MediaFiles>| preview_url(picture?, *user, base);
-    let avatar = uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{id}.png"));
+    let avatar =
+        uploaded(profile.avatar.as_deref()).unwrap_or_else(|| format!("{base}/avatars/{}.png", ids::short(*user)));
     let header = uploaded(profile.header.as_deref()).unwrap_or_else(|| format!("{base}/header.png"));
     let preferences = Preferences::of(profile);
     let extras = profile.extras.as_deref().cloned().unwrap_or_default();

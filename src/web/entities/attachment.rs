@@ -25,7 +25,7 @@ pub fn original_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<Str
 }
 
 /// The URL of the preview, if there is one.
-pub(super) fn preview_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
+pub fn preview_url(files: &MediaFiles, owner: UserId, base: &str) -> Option<String> {
     url(files, PREVIEW, files.preview.as_ref(), owner, base)
 }
 

@@ -13,13 +13,12 @@ use crate::entities::attachment;
 use crate::entities::content::Renderer;
 use crate::entities::dates::wall_time;
 use crate::entities::{emoji, poll, preview, remote, tag};
+use crate::former::{account_uri, post_uri};
 use crate::ids;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::id::Language;
 use gaggle_base::limits;
 use gaggle_client::text::Written;
-use gaggle_client::v2::federation_model::account_uri;
-use gaggle_client::v2::federation_model::post_uri;
 use gaggle_client::v2::{Collection, PostView, Quote, QuoteState, SitePictures, Visibility};
 use gaggle_protocol::model::posts::app::PostApp;
 

@@ -167,25 +167,12 @@ pub(super) async fn store_with(
             .iter_mut()
             .for_each(|details| details.hides_follows = details.hides_follows.filter(|hides| *hides));
     }
-    let mut remote = RemoteActor {
-        uri: uri.to_owned(),
-        handle: handle.clone(),
-        inbox: actor.shared_inbox.as_ref().unwrap_or(&actor.inbox).to_string(),
-        followers: actor.followers.as_ref().map(Url::to_string),
-        keys: actor.keys.iter().map(|key| (key.id.to_string(), key.pem.clone())).collect(),
-        profile: Body::default(),
-    };
+    let mut draft = draft(actor, handle.clone());
     let client = site.client.as_remote(uri);
     if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
-        while client.perform(Action::Receive(Received::Return(Box::new(remote.clone())))).await?.has_more {}
+        while client.perform(Action::Receive(Received::Return(Box::new(draft.actor.clone())))).await?.has_more {}
     }
-    remote.profile = before.as_ref().map(|before| before.actor.profile.clone()).unwrap_or_default();
-    let draft = ActorDraft {
-        actor: remote,
-        display_name: cut(&actor.name.replace(is_unseen, ""), limits::DISPLAY_NAME_CHARS_MAX, usize::MAX),
-        about: cut(&actor.summary_text, limits::ABOUT_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX),
-        indexable: actor.indexable,
-    };
+    draft.actor.profile = before.as_ref().map(|before| before.actor.profile.clone()).unwrap_or_default();
     write(&client, draft, &profile).await?;
     match before {
         None => sanctions::apply_to_new(site, actor, handle).await?,
@@ -197,18 +184,42 @@ pub(super) async fn store_with(
     reread().await
 }
 
-/// Stores an account with a new profile. The draft has the body of the stored one.
-async fn write(client: &Client, mut draft: ActorDraft, profile: &RemoteProfile) -> ApiResult<()> {
-    let before = std::mem::take(&mut draft.actor.profile);
-    let uri = &draft.actor.uri;
+/// What is stored of an actor, without its profile.
+pub fn draft(actor: &Actor, handle: String) -> ActorDraft {
+    ActorDraft {
+        actor: RemoteActor {
+            uri: actor.id.to_string(),
+            handle,
+            inbox: actor.shared_inbox.as_ref().unwrap_or(&actor.inbox).to_string(),
+            followers: actor.followers.as_ref().map(Url::to_string),
+            keys: actor.keys.iter().map(|key| (key.id.to_string(), key.pem.clone())).collect(),
+            profile: Body::default(),
+        },
+        display_name: cut(&actor.name.replace(is_unseen, ""), limits::DISPLAY_NAME_CHARS_MAX, usize::MAX),
+        about: cut(&actor.summary_text, limits::ABOUT_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX),
+        indexable: actor.indexable,
+    }
+}
+
+/// Puts as much of a profile into an account as its record has space for, and returns the rest.
+pub fn set_profile(actor: &mut RemoteActor, profile: &RemoteProfile) -> ApiResult<Vec<BodyPart>> {
+    actor.profile = Body::default();
+    let uri = &actor.uri;
     let list_bytes = limits::REMOTE_PARTS_MAX * (size_of::<UserId>() + 2) + 16;
-    let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(&draft.actor).len() + list_bytes);
+    let space = limits::LARGE_RECORD_BYTES_MAX.checked_sub(tagged::encode(actor).len() + list_bytes);
     let split = space.and_then(|space| Body::split(uri, profile, space));
     let (body, parts) = split.ok_or_else(|| ApiError::unprocessable(format!("The account {uri} is too large")))?;
-    if body != before {
+    actor.profile = body;
+    Ok(parts)
+}
+
+/// Stores an account with a new profile. The draft has the body of the stored one.
+async fn write(client: &Client, mut draft: ActorDraft, profile: &RemoteProfile) -> ApiResult<()> {
+    let before = draft.actor.profile.clone();
+    let parts = set_profile(&mut draft.actor, profile)?;
+    if draft.actor.profile != before {
         store_parts(client, parts).await?;
     }
-    draft.actor.profile = body;
     Ok(client.receive(Received::Actor(Box::new(draft))).await?)
 }
 
@@ -228,7 +239,8 @@ async fn handle(fetcher: &mut Fetcher<'_>, actor: &Actor, before: Option<&str>) 
     .to_string())
 }
 
-fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
+/// The profile of an actor.
+pub fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
     let text = |url: &Option<Url>| url.as_ref().map(Url::to_string);
     RemoteProfile {
         uri: actor.id.to_string(),

@@ -11,6 +11,7 @@ use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{Object, Received, Toggle};
+use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, Operation, PageOf, PostId, PostView, Timeline, Value, key_of};
 use gaggle_federation::{Activity, Document, Kind, Note, Reference, same_origin};
 
@@ -74,11 +75,11 @@ pub(super) async fn apply(
             })
         }
         Kind::Undo(object) => undo(site, activity, object).await?,
-        Kind::Accept(object) | Kind::Reject(object) if follower(site, object).is_none() => {
+        Kind::Accept(object) | Kind::Reject(object) if follower(site, object).await?.is_none() => {
             return consent::apply_response(site, sender, activity, object).await.map(|()| Applied::Done);
         }
         Kind::Accept(follow) => return Box::pin(accept(site, sender, follow, knowledge)).await.map(|()| Applied::Done),
-        Kind::Reject(follow) => follower(site, follow).map(Received::Reject),
+        Kind::Reject(follow) => follower(site, follow).await?.map(Received::Reject),
         Kind::Flag { objects, comment } => {
             let report = reports::of(site, sender, objects, comment).await?;
             report.map(|report| Received::Report(id_of(site, activity), report))
@@ -114,7 +115,7 @@ async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult
     Ok(match (activity.trusted(object), object.id()) {
         (Some(Document::Activity(undone)), _) if matches!(undone.kind, Kind::Accept(_)) => {
             let Kind::Accept(follow) = &undone.kind else { return Ok(None) };
-            follower(site, follow).map(Received::Reject)
+            follower(site, follow).await?.map(Received::Reject)
         }
         // The id suffices if the copy is incomplete, or names a post that is not stored yet.
         (Some(Document::Activity(undone)), _) => Some(Received::Undo(id_of(site, undone), toggle(site, undone).await?)),
@@ -242,17 +243,23 @@ fn check_followed(sender: &Remote) -> ApiResult<()> {
     sender.state.is_followed.then_some(()).ok_or_else(ApiError::not_found)
 }
 
-/// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI.
-fn follower(site: &Site, follow: &Reference) -> Option<UserId> {
-    let uri = match follow.embedded() {
-        Some(Document::Activity(inner)) => matches!(inner.kind, Kind::Follow(_)).then_some(inner.actor.as_str())?,
-        _ => follow.id()?.as_str().split_once("/follows/")?.0,
-    };
-    Object::of_local_uri(site.base(), uri)?.into_account()
+/// The local account whose follow an `Accept` or a `Reject` names. The id of a follow starts with that account's URI, unless
+/// a former server has sent it.
+async fn follower(site: &Site, follow: &Reference) -> ApiResult<Option<UserId>> {
+    let account = |uri: &str| Object::of_local_uri(site.base(), uri)?.into_account();
+    if let Some(Document::Activity(inner)) = follow.embedded() {
+        return Ok(account(inner.actor.as_str()).filter(|_| matches!(inner.kind, Kind::Follow(_))));
+    }
+
+    let Some(id) = follow.id().filter(|id| site.is_local(id)).map(Url::as_str) else { return Ok(None) };
+    match id.split_once("/follows/").and_then(|(actor, _)| account(actor)) {
+        Some(user) => Ok(Some(user)),
+        None => Ok(site.alias(Alias::Follower.key(id)).await?.and_then(|user| user.parse().ok())),
+    }
 }
 
 async fn accept(site: &Site, sender: &Remote, follow: &Reference, knowledge: Knowledge) -> ApiResult<()> {
-    let Some(follower) = follower(site, follow) else { return Ok(()) };
+    let Some(follower) = follower(site, follow).await? else { return Ok(()) };
     match follows::accept(site, sender, follower, follow).await {
         Err(error) if error.is_not_found() && knowledge == Knowledge::Complete => {
             follows::disown(site, sender, follower, follow).await

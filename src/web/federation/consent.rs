@@ -58,11 +58,10 @@ pub(super) async fn decide(
         unless_permanent(posts::store(fetcher, sender, &note, known, Via::QuoteRequest).await)?;
     }
     let stamp = match posts::stored(site, quoting).await?.filter(|quote| quote.author == sender.user) {
-        Some(quote) => approved_quote(site, &quote)
-            .await?
-            .filter(|(_, shown)| *shown == quoted)
-            .map(|_| site.stamp_uri(quoted.author, &quote)),
-        None => None,
+        Some(quote) if approved_quote(site, &quote).await?.is_some_and(|(_, shown)| shown == quoted) => {
+            Some(site.stamp_uri(quoted.author, &quote).await?)
+        }
+        Some(_) | None => None,
     };
     let decision =
         QuoteDecision { request: id.to_string(), quoting: quoting.to_string(), quoted: object.to_string(), stamp };

@@ -401,7 +401,8 @@ pub(super) async fn send(site: &Site, actor: &str, inbox: &Url, body: &[u8]) -> 
 
 async fn post(site: &Site, actor: &str, inbox: &Url, body: &[u8], terms: &Terms) -> Attempt {
     let summary = terms.summary.as_ref().map(|summary| (HEADER, summary.to_string()));
-    let Ok(mut headers) = site.sign_with(actor, "POST", inbox, Some(body), summary) else { return Attempt::Postponed };
+    let signed = site.key_of(actor).await.and_then(|key| site.sign(&key, "POST", inbox, Some(body), summary));
+    let Ok(mut headers) = signed else { return Attempt::Postponed };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));
     let is_forwarded = terms.importance == Importance::Forwarded;
     let response = match site.gateway.outbound.post(inbox, headers, body.to_vec()).await {

@@ -3,15 +3,18 @@
 use serde_json::Value as Json;
 
 use super::consent;
-use super::site::{Site, key_id};
+use super::site::{ActorKey, Site};
 use crate::entities::account::{Preferences, account, named};
 use crate::entities::attachment::original_url;
 use crate::entities::{emoji, status, tag};
 use crate::error::ApiResult;
+use crate::former::post_uri;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
-use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
+use gaggle_client::v2::Profile;
+use gaggle_client::v2::federation_model::{AccountState, Object};
+use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::{Attachment, MediaFiles, PollView, PostView, QuotePolicy, Visibility, reads};
 use gaggle_federation::PUBLIC;
 use gaggle_federation::discovery::published_name;
@@ -19,13 +22,10 @@ use gaggle_federation::outgoing::{
     self, ActorType, LocalActor, LocalAttachment, LocalEmoji, LocalNote, LocalPoll, LocalTag,
 };
 
-/// The name of the actor that signs fetches. No account can have it.
-pub(super) const SERVER_NAME: &str = "gaggle.site";
-
-fn base_actor(site: &Site, id: String, inbox: String, outbox: String) -> LocalActor {
+fn base_actor(site: &Site, key: ActorKey, id: String, inbox: String, outbox: String) -> LocalActor {
     let shared_inbox = format!("{}/inbox", site.base());
-    let public_pem = site.identity.public_pem.clone();
-    LocalActor { key_id: key_id(&id), id, inbox, outbox, shared_inbox, public_pem, ..LocalActor::default() }
+    let public_pem = key.key.public_pem();
+    LocalActor { key_id: key.id, id, inbox, outbox, shared_inbox, public_pem, ..LocalActor::default() }
 }
 
 pub(super) fn server_actor(site: &Site) -> Json {
@@ -33,22 +33,43 @@ pub(super) fn server_actor(site: &Site) -> Json {
     let inbox = format!("{}/inbox", site.base());
     outgoing::actor(&LocalActor {
         kind: ActorType::Application,
-        username: SERVER_NAME.to_owned(),
+        username: site.identity.actor.name.clone(),
         locked: true,
-        ..base_actor(site, id.clone(), inbox, format!("{id}/outbox"))
+        ..base_actor(site, site.server_key(), id.clone(), inbox, format!("{id}/outbox"))
     })
 }
 
-pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_suspended, .. }: &AccountState) -> Json {
+/// The name in the handle of a local account.
+pub(super) fn username(profile: &Profile) -> String {
+    crate::former::spelling(profile.user, &profile.name).unwrap_or_else(|| published_name(&profile.name))
+}
+
+/// What is served at the id of a key that has a path of its own: the key, and nothing else of its account.
+pub(super) async fn key_alone(site: &Site, account: &FormerAccount) -> ApiResult<Json> {
+    let ActorKey { id, key } = site.key_of(&account.uri).await?;
+    Ok(serde_json::json!({
+        "id": account.uri,
+        "type": "Person",
+        "preferredUsername": account.name,
+        "publicKey": {"id": id, "owner": account.uri, "publicKeyPem": key.public_pem()},
+    }))
+}
+
+pub(super) async fn actor(
+    site: &Site,
+    AccountState { profile, migration, is_suspended, .. }: &AccountState,
+) -> ApiResult<Json> {
     let user = profile.user;
+    let id = site.account_uri(user);
+    let key = site.key_of(&id).await?;
     let bare = LocalActor {
-        username: published_name(&profile.name),
+        username: username(profile),
         followers: Some(site.collection(user, "followers")),
         following: Some(site.collection(user, "following")),
-        ..base_actor(site, site.account_uri(user), site.collection(user, "inbox"), site.collection(user, "outbox"))
+        ..base_actor(site, key, id, site.collection(user, "inbox"), site.collection(user, "outbox"))
     };
     if *is_suspended {
-        return outgoing::actor(&LocalActor { suspended: true, locked: true, ..bare });
+        return Ok(outgoing::actor(&LocalActor { suspended: true, locked: true, ..bare }));
     }
     let preferences = Preferences::of(profile);
     let pictures = site.gateway.site().await;
@@ -57,7 +78,7 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_sus
     let text = |value: &Json| value.as_str().unwrap_or_default().to_owned();
     let each = |name: &str| entity[name].as_array().cloned().unwrap_or_default();
     let picture = |files: Option<&MediaFiles>| original_url(files?, user, site.base());
-    outgoing::actor(&LocalActor {
+    Ok(outgoing::actor(&LocalActor {
         kind: if preferences.bot { ActorType::Service } else { ActorType::Person },
         name: profile.display_name.clone(),
         summary: text(&entity["note"]),
@@ -79,7 +100,7 @@ pub(super) async fn actor(site: &Site, AccountState { profile, migration, is_sus
         also_known_as: migration.aliases.clone(),
         moved_to: migration.moved_to.clone(),
         ..bare
-    })
+    }))
 }
 
 fn emojis(entities: &[Json]) -> Vec<LocalEmoji> {
@@ -120,7 +141,7 @@ pub(super) async fn note(site: &Site, post: &PostView) -> ApiResult<LocalNote> {
         Some(match &profile.remote {
             Some(remote) => LocalTag { href: remote.uri.clone(), name: profile.name.clone() },
             None => {
-                let name = format!("{}@{}", published_name(&profile.name), site.identity.domain);
+                let name = format!("{}@{}", username(profile), site.identity.domain);
                 LocalTag { href: site.account_uri(profile.user), name }
             }
         })
@@ -178,7 +199,8 @@ async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: Local
         note.quote = Some(federated.uri.clone());
         note.quote_authorization = match federated.remote {
             Some(_) => consent::stamps(site, &quoted.post_id(), id).await?.quote,
-            None => (quoted.details.user != details.user).then(|| site.stamp_uri(quoted.details.user, id)),
+            None if quoted.details.user == details.user => None,
+            None => Some(site.stamp_uri(quoted.details.user, id).await?),
         };
     }
     if let Some(parent) = &details.reply_to {

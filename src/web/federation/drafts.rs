@@ -12,7 +12,9 @@ use gaggle_base::id::{Hashtag, PostText, UserId};
 use gaggle_base::time::{Wall, micros};
 use gaggle_base::{build, capability, limits};
 use gaggle_client::v2::federation_model::{Arrival, RemoteDraft, is_of_gaggle};
-use gaggle_client::v2::remote::{Body, BodyPart, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally};
+use gaggle_client::v2::remote::{
+    Body, BodyPart, RemoteActor, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally,
+};
 use gaggle_client::v2::{Poll, PostId, Presentation, Visibility, key_of};
 use gaggle_client::{Part, parts};
 use gaggle_federation::{AttachmentKind, Audience, Document, Note, Reference, authority, html};
@@ -32,10 +34,10 @@ const _: () = assert!(
 );
 
 /// What a post refers to, as far as that is stored.
-pub(super) struct References {
-    pub(super) parent: Option<PostId>,
-    pub(super) quote: Option<PostId>,
-    pub(super) accounts: Vec<UserId>,
+pub struct References {
+    pub parent: Option<PostId>,
+    pub quote: Option<PostId>,
+    pub accounts: Vec<UserId>,
 }
 
 impl References {
@@ -48,7 +50,7 @@ impl References {
 
 /// How a post has reached the site.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Via {
+pub enum Via {
     Create,
     /// A request to approve it as a quote.
     QuoteRequest,
@@ -57,20 +59,41 @@ pub(super) enum Via {
     Fetch,
 }
 
+/// What a draft depends on besides its post.
+pub struct Reception<'a> {
+    /// The base of the site's URIs.
+    pub base: &'a str,
+    pub now: Wall,
+    pub author: &'a RemoteActor,
+    /// The cluster version, if it is 13 or later.
+    pub version: Option<u16>,
+    /// Whether the site shows the media of the author's server.
+    pub has_media: bool,
+}
+
+impl<'a> Reception<'a> {
+    pub(super) fn at(site: &'a Site, author: &'a Remote, note: &Note) -> Self {
+        let has_media = site.rules.of(authority(&note.id)).is_none_or(|rule| !rule.rejects_media);
+        Self { base: site.base(), now: site.now(), author: &author.actor, version: author.state.version, has_media }
+    }
+
+    fn supports(&self, capability: u16) -> bool {
+        self.version >= Some(capability)
+    }
+
+    fn is_local(&self, url: &Url) -> bool {
+        self.base.parse().is_ok_and(|base| gaggle_federation::same_origin(url, &base))
+    }
+}
+
 /// The draft of a post, and the parts that must be stored before it.
-pub(super) fn of(
-    site: &Site,
-    author: &Remote,
-    note: &Note,
-    known: References,
-    via: Via,
-) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
+pub fn of(site: &Reception<'_>, note: &Note, known: References, via: Via) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
     let (arrival, update) = match via {
         Via::Create | Via::QuoteRequest => (Arrival::Create, None),
-        Via::Update(key) => (Arrival::Update, author.has_recovery().then_some(key)),
+        Via::Update(key) => (Arrival::Update, site.supports(capability::INBOX_RECOVERY).then_some(key)),
         Via::Fetch => (Arrival::Fetch, None),
     };
-    let followers = author.actor.followers.as_deref().and_then(|url| url.parse().ok());
+    let followers = site.author.followers.as_deref().and_then(|url| url.parse().ok());
     let visibility = match note.audience(followers.as_ref()) {
         Audience::Public => Visibility::Public,
         Audience::Unlisted => Visibility::Unlisted,
@@ -78,19 +101,20 @@ pub(super) fn of(
         Audience::Direct => Visibility::Direct,
     };
     let warning = note.warning.as_deref().and_then(|text| cut(text, WARNING_CHARS_MAX, 3 * WARNING_CHARS_MAX));
-    let poll = poll(note, site.now());
+    let poll = poll(note, site.now);
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
-    let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && author.has_recovery());
+    let missing_parent =
+        note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && site.supports(capability::INBOX_RECOVERY));
     let missing_parent = missing_parent.map(|uri| key_of(uri.as_str()));
     // Mastodon sends the post before its request. An earlier release of Gaggle sends no request at all.
-    let asks = matches!(via, Via::QuoteRequest) || (note.asks_consent && !is_of_gaggle(&author.actor.uri));
+    let asks = matches!(via, Via::QuoteRequest) || (note.asks_consent && !is_of_gaggle(&site.author.uri));
     let has_approver = asks
         && visibility == Visibility::Private
         && note.quote.as_ref().is_some_and(|quoted| site.is_local(quoted))
-        && author.supports(capability::REMOTE_AUDIENCES);
+        && site.supports(capability::REMOTE_AUDIENCES);
     let mut draft = RemoteDraft {
         approver: known.quote.as_ref().filter(|_| has_approver).map(|quoted| quoted.author),
-        state: author.has_full_federation().then(|| (state(site, author, note), arrival)),
+        state: site.version.is_some().then(|| (state(site, note), arrival)),
         post: RemotePost {
             key: UserId::NOBODY,
             updated: note.updated.map(Wall),
@@ -111,7 +135,7 @@ pub(super) fn of(
         parent: known.parent,
         quote: known.quote,
         poll,
-        backdated: backdated(site, note, via),
+        backdated: backdated(site.now, note, via),
     };
     let content = content(site, note, &draft);
     let parts = draft.set_content(&content).ok_or_else(|| ApiError::unprocessable("The post is too large"))?;
@@ -119,16 +143,16 @@ pub(super) fn of(
 }
 
 /// The date at which a post is listed, unless it is news.
-pub(super) fn backdated(site: &Site, note: &Note, via: Via) -> Option<Wall> {
+pub(super) fn backdated(now: Wall, note: &Note, via: Via) -> Option<Wall> {
     let news_age = match via {
         Via::Create | Via::QuoteRequest => return None,
         Via::Update(_) => EDITED_NEWS_AGE,
         Via::Fetch => NEWS_AGE,
     };
-    note.published.map(Wall).filter(|date| date.0.saturating_add(micros(news_age)) < site.now().0)
+    note.published.map(Wall).filter(|date| date.0.saturating_add(micros(news_age)) < now.0)
 }
 
-fn state(site: &Site, author: &Remote, note: &Note) -> RemoteState {
+fn state(site: &Reception<'_>, note: &Note) -> RemoteState {
     let replies = if let Some(Document::Collection(all)) = note.replies.as_ref().and_then(Reference::embedded) {
         all.total
     } else {
@@ -138,7 +162,7 @@ fn state(site: &Site, author: &Remote, note: &Note) -> RemoteState {
         likes: note.likes,
         boosts: note.shares,
         replies: replies.and_then(|total| total.try_into().ok()),
-        rules: policies::rules(site, author, &note.policy),
+        rules: policies::rules(site.base, site.author, &note.policy),
     }
 }
 
@@ -180,13 +204,13 @@ fn poll(note: &Note, now: Wall) -> Option<(Poll, Option<Wall>, RemoteTally)> {
 }
 
 /// A poll that no entry can hold is appended as a list.
-fn content(site: &Site, note: &Note, draft: &RemoteDraft) -> RemoteContent {
+fn content(site: &Reception<'_>, note: &Note, draft: &RemoteDraft) -> RemoteContent {
     let mut html = note.html.clone();
     if let Some(poll) = note.poll.as_ref().filter(|_| draft.poll.is_none()) {
         let items = poll.options.iter().map(|(option, votes)| format!("<li>{} ({votes})</li>", html::escape(option)));
         html += &format!("<ul>{}</ul>", items.collect::<String>());
     }
-    let has_media = site.rules.of(authority(&note.id)).is_none_or(|rule| !rule.rejects_media);
+    let has_media = site.has_media;
     let media = note.attachments.iter().map(|file| RemoteMedia {
         url: file.url.to_string(),
         kind: match file.kind {
@@ -220,7 +244,7 @@ fn content(site: &Site, note: &Note, draft: &RemoteDraft) -> RemoteContent {
         uri: note.id.to_string(),
         url: note.url.as_ref().filter(|url| **url != note.id).map(Url::to_string),
         html,
-        published: note.published.map(Wall).map(|date| date.min(site.now())),
+        published: note.published.map(Wall).map(|date| date.min(site.now)),
         media: media.collect(),
         emojis: accounts::emojis(&note.emojis),
         replies: note.replies.as_ref().and_then(|replies| replies.id()).map(Url::to_string),

@@ -8,11 +8,13 @@ use serde_json::Value as Json;
 use super::site::Site;
 use super::{consent, documents};
 use crate::error::ApiResult;
+use crate::former::post_uri;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
-use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle, post_uri};
+use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle};
+use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, if_upgraded, reads};
 use gaggle_federation::outgoing;
 
@@ -81,7 +83,7 @@ impl Envelope<'_> {
             Activity::QuoteRequest(post) => note(post).await?.and_then(|note| self.quote_request(&note)),
             Activity::QuoteDecision(decision) => Some(self.quote_decision(decision).await?),
             Activity::RevokeQuote(quote) => {
-                Some(self.broadcast("Delete", site.stamp_uri(user, quote).into(), Visibility::Public))
+                Some(self.broadcast("Delete", site.stamp_uri(user, quote).await?.into(), Visibility::Public))
             }
             Activity::Update(post) | Activity::PollCounts(post) => {
                 note(post).await?.map(|note| documents::activity_of("Update", &self.id("Update", self.key), &note))
@@ -103,7 +105,9 @@ impl Envelope<'_> {
             Activity::Pin(post) => Some(pin("Add", post)),
             Activity::Unpin(post) => Some(pin("Remove", post)),
             Activity::UpdateProfile => match account().await? {
-                Some(state) => Some(self.broadcast("Update", documents::actor(site, &state).await, Visibility::Public)),
+                Some(state) => {
+                    Some(self.broadcast("Update", documents::actor(site, &state).await?, Visibility::Public))
+                }
                 None => None,
             },
             Activity::Move => {
@@ -173,8 +177,9 @@ impl Envelope<'_> {
         else {
             return Ok(None);
         };
+        let id = self.site.alias(Alias::activity_key(user, id)).await?.unwrap_or_else(|| self.id(kind, id));
         let Toggle::Boost(post) = toggle else {
-            return Ok(Some(outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &[owner], &[])));
+            return Ok(Some(outgoing::activity(kind, &id, &self.actor, object.into(), &[owner], &[])));
         };
         let visibility = match client.federated_post(post.author, post.clone()).await? {
             Some(view) => view.visibility(),
@@ -186,7 +191,7 @@ impl Envelope<'_> {
         let chosen =
             chosen.into_text().and_then(|name| name.as_str().parse().ok()).filter(|_| !visibility.is_restricted());
         let [to, cc] = documents::addressing(self.site, user, chosen.unwrap_or(visibility), vec![owner]);
-        let mut boost = outgoing::activity(kind, &self.id(kind, id), &self.actor, object.into(), &to, &cc);
+        let mut boost = outgoing::activity(kind, &id, &self.actor, object.into(), &to, &cc);
         boost["published"] = outgoing::timestamp(self.outgoing.written.0).into();
         Ok(Some(boost))
     }

@@ -14,7 +14,7 @@ use crate::outbound::{Fetched, OutboundError};
 use crate::server::federation::Work;
 use gaggle_federation::discovery::{Handle, WebFinger};
 use gaggle_federation::limits::DOCUMENT_BYTES_MAX;
-use gaggle_federation::{Collection, Document, Reference, authority, same_origin};
+use gaggle_federation::{Collection, Document, Reference, authority, is_activity_type, same_origin};
 use gaggle_net::tasks::spawn_blocking;
 
 /// The bounds on the fetches for one cause.
@@ -186,7 +186,7 @@ impl<'a> Fetcher<'a> {
             } else {
                 &site.federation.fetches
             };
-            let mut headers = site.sign(&site.server_actor(), "GET", &url, None)?;
+            let mut headers = site.sign(&site.server_key(), "GET", &url, None, None)?;
             headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
             let request = async {
                 let _permit = slots.acquire().await;
@@ -230,12 +230,6 @@ fn checked(response: Fetched) -> ApiResult<Fetched> {
         _ if response.is_truncated => Err(ApiError::unprocessable(format!("{url} is too large"))),
         _ => Ok(response),
     }
-}
-
-/// Whether a `Content-Type` or `Accept` header names ActivityPub.
-pub(super) fn is_activity_type(header: &str) -> bool {
-    let names = header.split(',').map(|one| one.split(';').next().unwrap_or_default().trim().to_ascii_lowercase());
-    names.into_iter().any(|name| name == gaggle_federation::MEDIA_TYPE || name == "application/ld+json")
 }
 
 fn foreign() -> ApiError {

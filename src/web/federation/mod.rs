@@ -28,14 +28,14 @@
 //!
 //! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
 
-mod accounts;
+pub mod accounts;
 mod activities;
 pub mod backfill;
 mod consent;
 mod deferred;
 mod delivery;
 mod documents;
-mod drafts;
+pub mod drafts;
 mod envelopes;
 mod fetch;
 mod fetchers;

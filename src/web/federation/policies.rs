@@ -4,11 +4,12 @@ use url::Url;
 
 use super::accounts::{self, Remote};
 use super::fetch::Fetcher;
-use super::site::{Site, unless_permanent};
+use super::site::unless_permanent;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::limits;
 use gaggle_client::v2::consent::{Group, Interaction, InteractionRule, Stamps};
 use gaggle_client::v2::federation_model::{Object, Received, remote_post_id};
+use gaggle_client::v2::remote::RemoteActor;
 use gaggle_client::v2::{Collection, PostId, RecordKey};
 use gaggle_federation::{Document, Note, PUBLIC, Policy, Rule, same_origin};
 
@@ -17,12 +18,12 @@ const GROUPS_MAX: usize = limits::RECORD_BYTES_MAX / 8 / 32;
 
 /// Converts the parts of a policy that affect local accounts. Rules that allow everyone are dropped, except the rule
 /// for quotes, which shows that the server issues stamps (proofs that a quote was approved).
-pub(super) fn rules(site: &Site, author: &Remote, policy: &Policy) -> Vec<InteractionRule> {
+pub(super) fn rules(base: &str, author: &RemoteActor, policy: &Policy) -> Vec<InteractionRule> {
     let group = |url: &Url| match url.as_str() {
         PUBLIC => Some(Group::Everybody),
-        uri if author.actor.followers.as_deref() == Some(uri) => Some(Group::Followers),
-        uri if uri.strip_prefix(&author.actor.uri) == Some("/following") => Some(Group::Followed),
-        uri => Object::of_local_uri(site.base(), uri)?.into_account().map(Group::Account),
+        uri if author.followers.as_deref() == Some(uri) => Some(Group::Followers),
+        uri if uri.strip_prefix(&author.uri) == Some("/following") => Some(Group::Followed),
+        uri => Object::of_local_uri(base, uri)?.into_account().map(Group::Account),
     };
     let groups = |urls: &[Url]| urls.iter().filter_map(group).take(GROUPS_MAX).collect();
     let convert = |(interaction, rule): (Interaction, &Option<Rule>)| {

@@ -82,7 +82,7 @@ pub(super) async fn store(
     let site = fetcher.site;
     check_words(site, note)?;
     // Under retention, the ancestors of an old post would be listed as new. They are fetched when somebody opens the thread.
-    let is_old_edit = matches!(via, Via::Update(_)) && drafts::backdated(site, note, via).is_some();
+    let is_old_edit = matches!(via, Via::Update(_)) && drafts::backdated(site.now(), note, via).is_some();
     let parent = note.in_reply_to.clone().filter(|_| known.parent.is_none() && !is_old_edit);
     let mut missing = fetch_ancestors(fetcher, parent).await?;
     if let Some(uri) = note.quote.as_ref().filter(|_| known.quote.is_none()) {
@@ -202,7 +202,7 @@ async fn write(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, known: R
     if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }
-    let (draft, parts) = drafts::of(fetcher.site, author, note, known, via)?;
+    let (draft, parts) = drafts::of(&drafts::Reception::at(fetcher.site, author, note), note, known, via)?;
     accounts::store_parts(&author.client, parts).await?;
     Ok(author.client.receive(Received::Post(Box::new(draft))).await?)
 }

@@ -12,10 +12,11 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value as Json, json};
 
-use super::fetch::{Fetcher, is_activity_type};
+use super::fetch::Fetcher;
 use super::site::Site;
 use super::{consent, documents, fetchers, followers, signer};
 use crate::error::{ApiError, ApiResult};
+use crate::former::post_uri;
 use crate::ids;
 use crate::server::rate_limits::{Principal, address};
 use crate::server::routing::get;
@@ -25,10 +26,10 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::Readers;
 use gaggle_client::token_key;
-use gaggle_client::v2::federation_model::{AccountState, Object, post_uri};
+use gaggle_client::v2::federation_model::{AccountState, Object};
 use gaggle_client::v2::{Client, Collection, PageOf, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility};
-use gaggle_federation::discovery::{Handle, local_name, published_name};
-use gaggle_federation::{MEDIA_TYPE, outgoing};
+use gaggle_federation::discovery::{Handle, local_name};
+use gaggle_federation::{MEDIA_TYPE, is_activity_type, outgoing};
 
 /// The posts on a page of an outbox, and on one of replies.
 const PAGE_POSTS: u32 = 20;
@@ -44,6 +45,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .route("/actor", get(move |gateway| of_server(gateway, documents::server_actor)))
         .route("/actor/outbox", get(move |gateway| of_server(gateway, outbox)))
+        .route("/ap/{user}/main-key", get(key))
         .route("/ap/{user}/{name}", get(collection))
         .route("/ap/{user}/replies/{post}", get(replies))
         .route("/ap/{user}/quotes/{post}", get(stamp))
@@ -165,7 +167,7 @@ async fn object(gateway: &Arc<Gateway>, parts: &Parts) -> ApiResult {
     let named = reader.named(&path, parts).await;
     let site = &reader.site;
     let post = match named {
-        Ok(Object::Account(user)) => return Ok(respond(documents::actor(site, &reader.account(user).await?).await)),
+        Ok(Object::Account(user)) => return Ok(respond(documents::actor(site, &reader.account(user).await?).await?)),
         Ok(Object::Post(post)) => site.client.federated_post(reader.user, post).await?,
         Err(error) if error.is_not_found() => None,
         Err(error) => return Err(error),
@@ -190,6 +192,19 @@ async fn note_in_thread(site: &Site, post: &PostView) -> ApiResult<outgoing::Loc
         }
     }
     Ok(note)
+}
+
+/// The key of a former account, whose id may be a path of its own. Another server needs it to check a signature, so no
+/// site requires one for it.
+async fn key(State(gateway): State<Arc<Gateway>>, Path(user): Path<String>, parts: Parts) -> ApiResult {
+    let site = Site::required(&gateway).await?;
+    gateway.rate_limits.request(Principal::Address(address(
+        &parts.extensions,
+        &parts.headers,
+        &gateway.topology.web,
+    )))?;
+    let account = user.parse().ok().and_then(crate::former::account).filter(|account| !account.key_id.contains('#'));
+    Ok(respond(documents::key_alone(&site, &*account.ok_or_else(ApiError::not_found)?).await?))
 }
 
 /// Whether a post may be listed for everybody.
@@ -293,7 +308,7 @@ async fn stamp(
         .filter(|(_, post)| post.author.to_string() == user && post.author != quote.author);
     let Some(([quoting, quoted], PostId { author, .. })) = found else { return Err(site.no_document().await) };
     Ok(respond(outgoing::quote_authorization(
-        &site.stamp_uri(author, &quote),
+        &site.stamp_uri(author, &quote).await?,
         &site.account_uri(author),
         &quoting,
         &quoted,
@@ -304,18 +319,21 @@ async fn stamp(
 pub async fn webfinger(site: &Site, resource: &str) -> ApiResult<Json> {
     let domain = &site.identity.domain;
     let is_ours = |handle: &Handle| site.gateway.is_own_domain(&handle.domain);
+    let server = &site.identity.actor;
     let name = match Object::of_local_uri(site.base(), resource).and_then(Object::into_account) {
+        _ if resource == server.uri => server.name.clone(),
         Some(user) => format!("~{user}"),
         None => Handle::parse(resource).filter(is_ours).ok_or_else(ApiError::not_found)?.username,
     };
-    let (name, uri, page) = if name == documents::SERVER_NAME {
-        (name, site.server_actor(), site.base().to_owned())
+    let is_server = name.eq_ignore_ascii_case(&server.name);
+    let (name, uri, page) = if is_server {
+        (server.name.clone(), site.server_actor(), site.base().to_owned())
     } else {
         let found = site.client.profiles(Query::Profiles(vec![local_name(&name)])).await?.pop();
         let Some(profile) = found else { return Err(site.no_document().await) };
         Reader { site: site.clone(), user: UserId::NOBODY, client: site.client.clone() }.account(profile.user).await?;
         let page = format!("{}/@{}", site.base(), profile.name.to_ascii_lowercase());
-        (published_name(&profile.name), site.account_uri(profile.user), page)
+        (documents::username(&profile), site.account_uri(profile.user), page)
     };
     let template = format!("{}/authorize_interaction?uri={{uri}}", site.base());
     Ok(json!({

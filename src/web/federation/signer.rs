@@ -9,6 +9,7 @@ use super::fetch::Fetcher;
 use super::site::{Site, is_transient};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
+use crate::server::former_requests::SentUri;
 use crate::server::rate_limits::{Principal, address};
 use gaggle_federation::signature::{Request, Signature};
 use gaggle_federation::{Document, authority};
@@ -26,11 +27,12 @@ pub(super) fn parse(site: &Site, parts: &Parts, body: &[u8]) -> ApiResult<Signat
 /// Checks all that needs no key: the date, the digest, and what the signature covers.
 pub(super) fn parse_any(site: &Site, parts: &Parts, body: &[u8]) -> ApiResult<Signature> {
     let headers = parts.headers.iter().filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
+    let target = parts.extensions.get::<SentUri>().map_or(&parts.uri, |SentUri(sent)| sent);
     let request = Request {
         method: parts.method.as_str(),
         scheme: site.identity.url.scheme(),
         authority: authority(&site.identity.url),
-        path_and_query: parts.uri.path_and_query().map_or("/", |target| target.as_str()),
+        path_and_query: target.path_and_query().map_or("/", |target| target.as_str()),
         headers: &headers.collect::<Vec<_>>(),
         body,
         now_seconds: site.now().0 / 1_000_000,

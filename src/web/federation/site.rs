@@ -15,15 +15,18 @@ use axum::http::StatusCode;
 use url::Url;
 
 use crate::error::{ApiError, ApiResult};
+use crate::former;
 use crate::server::federation::{Federation, Identity, Loaded, Rules};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
-use gaggle_client::v2::federation_model::{AccountState, Registration, account_uri};
+use gaggle_client::v2::federation_model::{AccountState, Object, Registration};
+use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::relay::Relay;
 use gaggle_client::v2::{Client, PostId};
 use gaggle_client::{Barrier, LocalStatus};
 use gaggle_engine::jobs::Reach;
+use gaggle_federation::signature::SigningKey;
 
 /// How long a request waits for a site that has just turned federation on.
 const READY_WAIT: Duration = Duration::from_secs(10);
@@ -123,47 +126,56 @@ impl Site {
     }
 
     pub(super) fn account_uri(&self, user: UserId) -> String {
-        account_uri(self.base(), user)
+        former::account_uri(self.base(), user)
     }
 
     /// The URL of an account's inbox, or of one of its collections.
     pub(super) fn collection(&self, user: UserId, name: &str) -> String {
-        format!("{}/ap/{user}/{name}", self.base())
+        former::collection(user, name).unwrap_or_else(|| format!("{}/ap/{user}/{name}", self.base()))
     }
 
     /// The URI of the stamp with which a local account approves a quote.
-    pub(super) fn stamp_uri(&self, quoted_author: UserId, quote: &PostId) -> String {
-        self.collection(quoted_author, &format!("quotes/{}", quote.slug()))
+    pub(super) async fn stamp_uri(&self, quoted_author: UserId, quote: &PostId) -> ApiResult<String> {
+        let former = self.alias(Alias::Stamp.key(&quote.slug())).await?;
+        Ok(former.unwrap_or_else(|| self.collection(quoted_author, &format!("quotes/{}", quote.slug()))))
+    }
+
+    /// The text of an alias of a former server.
+    pub(super) async fn alias(&self, key: UserId) -> ApiResult<Option<String>> {
+        Ok(self.gateway.former.alias(&self.client, key).await?)
     }
 
     /// The actor that signs the site's fetches.
     pub(super) fn server_actor(&self) -> String {
-        format!("{}/actor", self.base())
+        self.identity.actor.uri.clone()
     }
 
-    /// The headers that sign a request as an actor.
+    /// The key of that actor.
+    pub(super) fn server_key(&self) -> ActorKey {
+        ActorKey { id: self.identity.actor.key_id.clone(), key: Arc::clone(&self.identity.key) }
+    }
+
+    /// The key of the local actor with this URI.
+    pub(super) async fn key_of(&self, actor: &str) -> ApiResult<ActorKey> {
+        let user = Object::of_local_uri(self.base(), actor).and_then(Object::into_account);
+        let Some(user) = user.filter(|_| actor != self.identity.actor.uri) else { return Ok(self.server_key()) };
+
+        let id = former::account(user).map_or_else(|| format!("{actor}#main-key"), |account| account.key_id.clone());
+        let own = self.gateway.former.key(&self.client, user).await?;
+        Ok(ActorKey { id, key: own.unwrap_or_else(|| Arc::clone(&self.identity.key)) })
+    }
+
+    /// The headers that sign a request, perhaps with a further header.
     pub(super) fn sign(
         &self,
-        actor: &str,
-        method: &str,
-        url: &Url,
-        body: Option<&[u8]>,
-    ) -> ApiResult<axum::http::HeaderMap> {
-        self.sign_with(actor, method, url, body, None)
-    }
-
-    /// [`Self::sign`], perhaps with a further header.
-    pub(super) fn sign_with(
-        &self,
-        actor: &str,
+        ActorKey { id, key }: &ActorKey,
         method: &str,
         url: &Url,
         body: Option<&[u8]>,
         further: Option<(&'static str, String)>,
     ) -> ApiResult<axum::http::HeaderMap> {
-        let key = &self.identity.key;
         let now = self.now().0 / 1_000_000;
-        let headers = gaggle_federation::signature::sign_with(key, &key_id(actor), method, url, body, now, further);
+        let headers = gaggle_federation::signature::sign_with(key, id, method, url, body, now, further);
         let header = |(name, value): (&str, String)| {
             Ok((name.parse().map_err(ApiError::internal)?, value.parse().map_err(ApiError::internal)?))
         };
@@ -204,6 +216,8 @@ impl Site {
     }
 }
 
-pub(super) fn key_id(actor: &str) -> String {
-    format!("{actor}#main-key")
+/// The key with which a local actor signs.
+pub(super) struct ActorKey {
+    pub(super) id: String,
+    pub(super) key: Arc<SigningKey>,
 }

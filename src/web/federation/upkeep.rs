@@ -118,8 +118,12 @@ async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
             client.require(capability::HANDLE_DOMAIN).await?;
         }
         let key = spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
-        let site =
-            FederationSite { url: federation.config.url.clone(), key: key.map_err(ApiError::internal)?, handle_domain };
+        let site = FederationSite {
+            url: federation.config.url.clone(),
+            key: key.map_err(ApiError::internal)?,
+            handle_domain,
+            takeover: None,
+        };
         client.put_record(SITE_KEY, &site).await?;
     }
     Ok(client.write_all(vec![Operation::set_own(Collection::Federating, Value::On)]).await?)

@@ -157,7 +157,7 @@ async fn payload(
     push: Message<'_>,
 ) -> ApiResult<Option<Json>> {
     // A browser's token stays in its cookie, where scripts cannot read it.
-    let access_token = if token.is_session() { String::new() } else { token.text().to_owned() };
+    let access_token = if token.is_session() { String::new() } else { token.as_issued().to_owned() };
     let caller = Caller::of_token(Arc::clone(gateway), to.base.as_str().into(), token).await?;
     let content = match push.topic {
         Some(topic) => staff_push::content(&caller, to, topic, push.at).await?,

@@ -55,6 +55,7 @@ pub(super) async fn check_queue(visitor: &Visitor, typed: &str, password: &str) 
     let mut queue = sign_ups::list(gateway).await?;
     queue.retain(|one| is_typed(one.value.name.as_str()) || one.value.email.as_deref().is_some_and(is_typed));
     let Some(found) = queue.pop() else { return Ok(()) };
+    Box::pin(super::former::rehash(gateway, Principal::Address(*addr), found.value.name.as_str(), password)).await?;
     let proof = gateway.passwords.proof(Principal::Address(*addr), found.value.name.as_str(), password).await?;
     let stored = gateway.client().account_record(found.key, Collection::Password, RecordKey::Own).await?.into_text();
     if stored.is_some_and(|hash| hash.as_str() == code_key(proof.as_str()).to_string()) {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
+use super::former;
 use crate::error::{ApiError, ApiResult};
 use crate::locale::Locale;
 use crate::oauth::error::oauth_error;
@@ -71,20 +72,31 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
     let wrong = "The username, password or code is wrong";
     let mut proofs = Vec::new();
     for name in account_names(gateway, typed).await? {
-        let spellings = if credentials.code.is_some() { vec![String::new()] } else { password_spellings(password) };
-        for password in spellings {
-            let op = if let Some(code) = &credentials.code {
-                // An app's device code cannot be entered here, because it contains a space.
-                Operation::add_device(&name, read_code(code)?)
-            } else {
-                let proof = gateway.passwords.proof(Principal::Address(*addr), &name, &password).await?;
-                proofs.push((name.clone(), proof.clone()));
-                let second_factor = credentials.otp_attempt.as_deref().unwrap_or_default();
-                let op = Operation::add_device_by_password(&name, proof).with_second_factor(second_factor);
-                op.map_err(ApiError::bad_request)?
+        if let Some(code) = &credentials.code {
+            // An app's device code cannot be entered here, because it contains a space.
+            match add_device(visitor, token.clone(), Operation::add_device(&name, read_code(code)?), wrong).await {
+                Err(error) if error.has_code("invalid_grant") => continue,
+                result => return result,
+            }
+        }
+
+        Box::pin(former::rehash(gateway, Principal::Address(*addr), &name, password)).await?;
+        for password in password_spellings(password) {
+            let proof = gateway.passwords.proof(Principal::Address(*addr), &name, &password).await?;
+            proofs.push((name.clone(), proof.clone()));
+            let attempt = async |second_factor: &str| {
+                let op = Operation::add_device_by_password(&name, proof.clone()).with_second_factor(second_factor);
+                add_device(visitor, token.clone(), op.map_err(ApiError::bad_request)?, wrong).await
             };
-            match add_device(visitor, token.clone(), op, wrong).await {
+
+            let second_factor = credentials.otp_attempt.as_deref().unwrap_or_default();
+            match attempt(second_factor).await {
                 Err(error) if error.has_code("invalid_grant") => {}
+                // The password is right, and the cluster has counted the guess.
+                Err(error) if error.has_code(MFA_REQUIRED) => {
+                    let code = Box::pin(former::recovery_code(visitor, &name, second_factor)).await?;
+                    return Box::pin(attempt(&code.ok_or(error)?)).await;
+                }
                 result => return result,
             }
         }

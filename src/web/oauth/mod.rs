@@ -10,6 +10,7 @@ mod authorize;
 mod codes;
 pub mod entrance;
 mod error;
+pub mod former;
 pub mod letters;
 pub mod login;
 pub mod mail;

@@ -51,8 +51,12 @@ struct ClientParams {
 
 impl ClientParams {
     /// The app's id if it sent one, and its secret if it sent that too. A wrong secret is an error.
-    fn verify(self, headers: &HeaderMap) -> ApiResult<(Option<String>, Option<String>)> {
-        let (id, secret) = match basic_credentials(headers) {
+    async fn verify(self, Visitor { gateway, headers, .. }: &Visitor) -> ApiResult<(Option<String>, Option<String>)> {
+        let basic = match basic_credentials(headers) {
+            Some((id, secret)) => Some((gateway.former.client_id(&gateway.client(), id).await?, secret)),
+            None => None,
+        };
+        let (id, secret) = match basic {
             Some((id, _)) if self.client_id.as_ref().is_some_and(|other| *other != id) => {
                 return Err(oauth_error(
                     "invalid_request",
@@ -92,7 +96,7 @@ async fn issue(
 ) -> ApiResult {
     let Params((params, client, credentials, values)) = params?;
     check_unambiguous(&values)?;
-    let (id, secret) = client.verify(&visitor.headers)?;
+    let (id, secret) = client.verify(visitor).await?;
     let id = id.ok_or_else(|| oauth_error("invalid_client", "client_id is missing"))?;
     let app = find_app(&visitor.gateway, &id).await?;
     match (params.grant_type.as_str(), secret) {
@@ -183,14 +187,14 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
     let Params((params, client, values)) = params?;
     let gateway = &visitor.gateway;
     check_unambiguous(&values)?;
-    let (client_id, _) = client.verify(&visitor.headers)?;
+    let (client_id, _) = client.verify(visitor).await?;
     let forbidden =
         || ApiError::oauth(StatusCode::FORBIDDEN, "unauthorized_client", "You are not authorized to revoke this token");
     let check_holder = |app: Option<&str>| match client_id.as_deref().zip(app) {
         Some((client, app)) if client != app => Err(forbidden()),
         Some(_) | None => Ok(()),
     };
-    let text = params.token.as_deref().ok_or_else(forbidden)?;
+    let text = &gateway.present_token(params.token, visitor.addr).await?.ok_or_else(forbidden)?;
     let revoked = async {
         if let Some(token) = AppToken::parse(text) {
             token.authenticate(gateway, visitor.addr).await?;

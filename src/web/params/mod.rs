@@ -34,6 +34,12 @@ use crate::error::{ApiError, ApiResult};
 use crate::ids;
 use gaggle_base::id::UserId;
 
+/// An extension of a request that replaces some of its parameters before they are parsed.
+#[derive(Clone)]
+pub(crate) struct Translation(pub(crate) std::sync::Arc<dyn Fn(Input) -> Translating + Send + Sync>);
+
+type Translating = BoxFuture<'static, ApiResult<Input>>;
+
 /// Extracts `T` from the query string and the body.
 pub struct Params<T>(pub T);
 
@@ -67,7 +73,11 @@ impl Input {
 fn checked_input(request: Request) -> BoxFuture<'static, ApiResult<Input>> {
     Box::pin(async {
         let rules = request.extensions().get::<rules::Rules>().copied();
-        let input = Input::read(request).await?;
+        let translation = request.extensions().get::<Translation>().cloned();
+        let mut input = Input::read(request).await?;
+        if let Some(Translation(translate)) = translation {
+            input = translate(input).await?;
+        }
         rules.map_or(Ok(()), |rules| rules.check(&input))?;
         Ok(input)
     })

@@ -41,7 +41,23 @@ impl Keys {
         Ok(PushKey { key: EcdsaKeyPair::generate_pkcs8(&ES256, &SystemRandom::new())?.as_ref().to_vec() })
     }
 
-    fn of(stored: &PushKey) -> Result<Self, Unspecified> {
+    /// The stored form of a P-256 key pair that another server has made. The public key is uncompressed.
+    pub fn import(private: &[u8; 32], public: &[u8; 65]) -> PushKey {
+        // PKCS #8 as far as the private key, and between that and the public one. Both have a fixed length.
+        const START: [u8; 36] = [
+            0x30, 0x81, 0x87, 0x02, 0x01, 0x00, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x02, 0x01, 0x06,
+            0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x04, 0x6d, 0x30, 0x6b, 0x02, 0x01, 0x01, 0x04, 0x20,
+        ];
+        const MIDDLE: [u8; 5] = [0xa1, 0x44, 0x03, 0x42, 0x00];
+        PushKey { key: [&START[..], private, &MIDDLE, public].concat() }
+    }
+
+    /// The key of the record that holds the stored one.
+    pub fn record_key() -> gaggle_base::id::UserId {
+        key_of("vapid")
+    }
+
+    pub fn of(stored: &PushKey) -> Result<Self, Unspecified> {
         let sealing = UnboundKey::new(&AES_256_GCM, &blake3::derive_key("gaggle push tokens", &stored.key))?;
         let signing = EcdsaKeyPair::from_pkcs8(&ES256, &stored.key, &SystemRandom::new()).map_err(|_| Unspecified)?;
         Ok(Self { signing, sealing: LessSafeKey::new(sealing) })
@@ -49,7 +65,7 @@ impl Keys {
 
     /// Reads the cluster's key, and creates it if there is none. `client` acts as the operators.
     pub async fn load(client: &Client) -> Result<Self, ClientError> {
-        let key = key_of("vapid");
+        let key = Self::record_key();
         let mut stored = client.record::<PushKey>(key).await?;
         if stored.is_none() {
             let value = Value::of(&Self::generate().map_err(unusable)?);

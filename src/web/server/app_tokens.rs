@@ -17,7 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_client::token_key;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 
-const VALID: &str = "valid";
+pub const VALID: &str = "valid";
 const REVOKED: &str = "revoked";
 
 /// How the tokens of an app are stored: like its registration.

@@ -28,6 +28,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::topology::Readers;
 use gaggle_client::attached::Attached;
 use gaggle_client::v2::SitePictures;
+use gaggle_client::v2::admin_model::HIDE_TIMELINES;
 use gaggle_client::v2::strike::StrikeView;
 use gaggle_client::v2::{Client, PostView, Profile, reads};
 use gaggle_client::{Place, random_bytes, token_key};
@@ -108,7 +109,7 @@ impl FromRequestParts<Arc<Gateway>> for Visitor {
         let _in_flight = gateway.rate_limits.begin(Principal::Address(addr))?;
         let method = parts.method.clone();
         let headers = parts.headers.clone();
-        let bearer = explicit_token(parts).filter(|token| !token.is_empty());
+        let bearer = gateway.present_token(explicit_token(parts).filter(|token| !token.is_empty()), addr).await?;
         let ip = exact_address(&parts.extensions, &parts.headers, &gateway.topology.web);
         Ok(Self { gateway: Arc::clone(gateway), base, addr, ip, method, headers, bearer, _in_flight })
     }
@@ -149,7 +150,7 @@ impl FromRequestParts<Arc<Gateway>> for Caller {
         let base = gateway.base(&parts.headers)?;
         let addr = address(&parts.extensions, &parts.headers, &gateway.topology.web);
         let anonymous = Principal::Address(addr);
-        let token = match find_token(parts, &base) {
+        let token = match gateway.present_token(find_token(parts, &base), addr).await? {
             None => None,
             Some(text) => match AppToken::parse(&text) {
                 // An app's own token belongs to no user.
@@ -311,6 +312,14 @@ impl Caller {
     /// The user's profile, up to a second old. Fails with 401 for an anonymous client, and before [`Self::with_profile`].
     pub fn me(&self) -> ApiResult<&Profile> {
         self.me.as_deref().ok_or_else(ApiError::unauthenticated)
+    }
+
+    /// Rejects an anonymous client of a site that keeps its public and hashtag timelines from those.
+    pub async fn check_timelines(&self) -> ApiResult<()> {
+        if self.token.is_none() && self.gateway.info().await.get(HIDE_TIMELINES).is_some() {
+            return Err(ApiError::unauthenticated());
+        }
+        Ok(())
     }
 
     /// The base URL for the links in e-mails to other users.

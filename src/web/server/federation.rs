@@ -9,12 +9,14 @@ use tokio::time::Instant;
 use url::Url;
 
 use super::deferred_quota::Usage;
+use super::former::Former;
 use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::FederationConfig;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
+use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::relay::Relay;
 use gaggle_client::v2::{Client, Collection, RecordKey, Value, key_of, operator_id};
 use gaggle_federation::authority;
@@ -38,8 +40,10 @@ pub struct Identity {
     pub url: Url,
     /// The domain in its handles.
     pub domain: String,
-    pub(crate) key: SigningKey,
-    pub(crate) public_pem: String,
+    /// The key of the server's actor, and of each account that has none of its own.
+    pub(crate) key: Arc<SigningKey>,
+    /// The actor that signs the site's fetches.
+    pub(crate) actor: FormerAccount,
 }
 
 /// The rules by domain.
@@ -104,12 +108,13 @@ pub struct Federation {
     pub(crate) deferred: tokio::sync::Mutex<Option<(Instant, Usage)>>,
     /// `None` until the cluster has an identity. The error is the pinned URL, if that is not this site's.
     loaded: watch::Sender<Option<Result<Loaded, String>>>,
+    former: Arc<Former>,
     started: Instant,
     budgets: Mutex<[Budget<UserId>; 7]>,
 }
 
 impl Federation {
-    pub(super) fn new(config: FederationConfig) -> Self {
+    pub(super) fn new(config: FederationConfig, former: Arc<Former>) -> Self {
         let minute = Duration::from_secs(60);
         let activities = Budget::new(config.activities_per_minute.into(), minute);
         Self {
@@ -121,6 +126,7 @@ impl Federation {
             follow_ups: Arc::new(Semaphore::new(FOLLOW_UPS_MAX)),
             outbox_cursors: Mutex::default(),
             loaded: watch::Sender::new(None),
+            former,
             started: Instant::now(),
             budgets: Mutex::new([
                 activities,
@@ -157,11 +163,18 @@ impl Federation {
             self.loaded.send_replace(Some(Err(site.url)));
             return Ok(true);
         }
+        self.former.update(client, Some(&site)).await?;
+        if site.takeover.as_ref().is_some_and(|takeover| takeover.finished.is_none()) {
+            self.loaded.send_replace(None);
+            return Ok(true);
+        }
+
         let invalid = || ClientError::Protocol("the site's identity for federation is invalid".into());
         let key = SigningKey::from_pkcs8(&site.key).map_err(|_| invalid())?;
         let url = Url::parse(&site.url).map_err(|_| invalid())?;
+        let actor = site.actor();
         let domain = site.handle_domain.unwrap_or_else(|| authority(&url).to_owned());
-        let identity = Arc::new(Identity { base: site.url.into(), url, domain, public_pem: key.public_pem(), key });
+        let identity = Arc::new(Identity { base: site.url.into(), url, domain, key: Arc::new(key), actor });
         let rules =
             client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
         let relays = client.values_if_supported::<Relay>().await?.into();

@@ -1,5 +1,6 @@
 //! The middleware around every route: path normalization, compression, security headers and limits on bodies.
 
+use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,8 +15,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
-use tower::Layer;
-use tower::util::MapRequestLayer;
+use tower::Service;
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{Predicate, SizeAbove};
@@ -23,6 +23,7 @@ use tower_http::compression::predicate::{Predicate, SizeAbove};
 use crate::error::{ApiError, ApiResult};
 use crate::locale::Locale;
 use crate::server::exchange::Exchange;
+use crate::server::former_requests::{self, Translated};
 use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, exact_address};
 use crate::server::state::{Gateway, Routes};
 use crate::server::{bearer, browser, local_gateways, rate_headers};
@@ -72,9 +73,24 @@ pub(crate) fn wrap(routes: Routes, gateway: Arc<Gateway>) -> Router {
         CompressionLayer::new().quality(CompressionLevel::Fastest).compress_when(is_compressed()),
         middleware::from_fn_with_state(Arc::clone(&gateway), around_handler),
     );
-    let routes = routes.layer(layers).with_state(gateway);
+    let routes = routes.layer(layers).with_state(Arc::clone(&gateway));
     // A router's layers run after routing, so the path is rewritten between two routers.
-    Router::new().fallback_service(MapRequestLayer::new(normalize_path).layer(routes))
+    Router::new().fallback_service(tower::service_fn(move |request| {
+        let request = normalize_path(request);
+        match former_requests::is_current(&gateway, &request) {
+            true => routes.clone().call(request).left_future(),
+            false => Box::pin(with_former_ids(Arc::clone(&gateway), routes.clone(), request)).right_future(),
+        }
+    }))
+}
+
+/// Routes a request that may have the path or the ids of a former server.
+async fn with_former_ids(gateway: Arc<Gateway>, mut routes: Router, request: Request) -> Result<Response, Infallible> {
+    let path = request.uri().path().to_owned();
+    match former_requests::translate(&gateway, request).await {
+        Translated::Request(request) => routes.call(request).await,
+        Translated::Response(response) => Ok(with_security_headers(&path, response)),
+    }
 }
 
 /// Everything before and after a handler. It is one layer, because each costs a request several allocations and copies.

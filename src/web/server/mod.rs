@@ -13,6 +13,8 @@ pub(crate) mod deferred_quota;
 pub mod exchange;
 pub(crate) mod federation;
 pub(crate) mod file_cache;
+pub(crate) mod former;
+pub(crate) mod former_requests;
 pub mod ip_blocks;
 pub(crate) mod listener;
 mod local_gateways;

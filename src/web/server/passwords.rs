@@ -36,14 +36,33 @@ impl PasswordHasher {
         let name = UserName::of_shown(name).map_err(ApiError::bad_request)?;
         let cluster = self.cluster.clone();
         let password = password.to_owned();
+        Ok(self.run(principal, move || stretch_password(&cluster, &name, &password)).await??)
+    }
+
+    /// The index of the first of some bcrypt hashes that is one of this text.
+    pub(crate) async fn find_bcrypt(
+        &self,
+        principal: Principal,
+        text: &str,
+        hashes: Vec<String>,
+    ) -> ApiResult<Option<usize>> {
+        let text = text.to_owned();
+        self.run(principal, move || hashes.iter().position(|hash| bcrypt::verify(&text, hash).unwrap_or(false))).await
+    }
+
+    async fn run<T: Send + 'static>(
+        &self,
+        principal: Principal,
+        hash: impl FnOnce() -> T + Send + 'static,
+    ) -> ApiResult<T> {
         let _waiting = self.waiting.take(principal).ok_or_else(|| ApiError::rate_limited(5))?;
         let permit = Arc::clone(&self.running).acquire_owned().await.map_err(ApiError::internal)?;
-        let proof = spawn_blocking(move || {
+        let result = spawn_blocking(move || {
             // The hash keeps running if the request is dropped, so it must keep the permit.
             let _permit = permit;
-            stretch_password(&cluster, &name, &password)
+            hash()
         });
-        Ok(proof.await.map_err(ApiError::internal)??)
+        result.await.map_err(ApiError::internal)
     }
 }
 

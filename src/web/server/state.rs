@@ -10,6 +10,7 @@ use axum::Router;
 use axum::http::{HeaderMap, StatusCode, header};
 use tokio::time::Instant;
 
+use super::former::Former;
 use super::owners::Owners;
 use crate::entities::account::Accounts;
 use crate::error::{ApiError, ApiResult};
@@ -66,6 +67,7 @@ pub struct Gateway {
     pub outbound: Outbound,
     /// Set if the site federates. A drill does not, because it would act in the name of the original.
     pub federation: Option<Arc<Federation>>,
+    pub(crate) former: Arc<Former>,
     /// Whether it fetches the previews of links.
     pub(crate) has_link_previews: bool,
     /// Whether the posts of spam waves are to be filtered.
@@ -114,6 +116,8 @@ impl Gateway {
     ) -> Self {
         let scheme = if settings.is_https(&topology) { "https" } else { "http" };
         let names = base_urls(topology.web.url.as_deref(), scheme, addr);
+        let former = Arc::<Former>::default();
+        let federation = settings.federation.clone().filter(|_| !settings.is_drill);
         Self {
             client,
             local_gateways: LocalGateways::of(&topology),
@@ -134,7 +138,8 @@ impl Gateway {
             holds_waves: settings.holds_waves,
             has_link_previews: settings.has_link_previews,
             outbound: if settings.allows_private_outbound { Outbound::unguarded() } else { Outbound::public() },
-            federation: settings.federation.clone().filter(|_| !settings.is_drill).map(Federation::new).map(Arc::new),
+            federation: federation.map(|config| Arc::new(Federation::new(config, Arc::clone(&former)))),
+            former,
             push_key: KeyCache::default(),
             act_queues: ActQueues::default(),
             names,
@@ -263,6 +268,17 @@ impl Gateway {
             };
             ApiError::new(StatusCode::MISDIRECTED_REQUEST, message)
         })
+    }
+
+    /// A token as Gaggle knows it, which differs for one of a former server. That lookup counts against the address.
+    pub(crate) async fn present_token(&self, text: Option<String>, addr: IpAddr) -> ApiResult<Option<String>> {
+        match text {
+            Some(text) if self.former.finished().is_some() => {
+                let _lookup = self.rate_limits.in_flight(Principal::Address(addr))?;
+                Ok(Some(Box::pin(self.former.token(&self.client, text)).await?))
+            }
+            text => Ok(text),
+        }
     }
 
     /// The error for an invalid token. Each guess counts against the rate limit of its address.

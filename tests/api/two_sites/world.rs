@@ -93,6 +93,7 @@ impl World {
             url: format!("https://{}", DOMAINS[site]),
             key: super::replay::site_key(),
             handle_domain: None,
+            takeover: None,
         };
         let options = host.client_options();
         host.spawn(async move {

@@ -7,3 +7,4 @@ pub(crate) mod import_own;
 pub(crate) mod media;
 pub(crate) mod mirror;
 pub(crate) mod store;
+pub(crate) mod takeover;

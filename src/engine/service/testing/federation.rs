@@ -125,7 +125,8 @@ pub(crate) fn site() -> Host {
     for (who, name) in [(ANN, "ann"), (BOB, "bob"), (CAT, "cat")] {
         host.register(who, name);
     }
-    let identity = Value::of(&FederationSite { url: BASE.to_owned(), key: vec![1], handle_domain: None });
+    let identity =
+        Value::of(&FederationSite { url: BASE.to_owned(), key: vec![1], handle_domain: None, takeover: None });
     host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), identity));
     host.run_as_operator(Operation::set_own(Collection::Federating, Value::On));
     host

@@ -49,11 +49,16 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
         return Err(Refusal::new(ErrorCode::OtherName, message));
     }
     let taken = |message: String| Err(Refusal::new(ErrorCode::NameTaken, message));
-    if name.is_reserved_in(&cx.rules.cluster) {
+    if name.is_reserved_in(&cx.rules.cluster) && !cx.is_takeover() {
         return taken(format!("the name {name} is reserved: choose another name"));
     }
     // An export may have names from before these rules, and two accounts that took the same name.
     if !cx.is_import() {
+        if crate::social::former::is_unfinished(cx.rows) {
+            return taken(format!(
+                "the name {name} may be that of a member of the server that is moving in: try again later"
+            ));
+        }
         if folded.starts_with('-') {
             return taken(format!(
                 "commands would read the name {name} as an option: choose one that does not start with '-'"

@@ -5,6 +5,8 @@ use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::declaration::prelude::*;
 use crate::social::tables::records::{self, RecordRow};
+use gaggle_protocol::model::former::{REHASH, is_bcrypt};
+use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::users::access::{AppSlot, EmailAddress, InviteTerms, SignUp, Totp};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
@@ -14,12 +16,14 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .counts(index_device),
     declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local).verb("offer", "offered").flags(&[Credential]),
     declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local).verb("name", "named"),
-    declare(Collection::Password, Own, Text(32), Owner(ANY), Secret)
+    declare(Collection::Password, Own, Text(limits::BCRYPT_HASH_CHARS), Owner(ANY), Secret)
         .verb("set", "set")
-        .flags(&[PrecedesAccount, Credential]),
+        .flags(&[PrecedesAccount, Credential])
+        .admission(admit_password),
     declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret)
         .verb("set", "set")
-        .flags(&[Revocable, Credential]),
+        .flags(&[Revocable, Credential])
+        .admission(admit_second_factor),
     declare(Collection::EmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
         .verb("set", "set")
         .flags(&[Revocable, Credential])
@@ -47,6 +51,28 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("register", "registered")
         .flags(&[PrecedesAccount]),
 ];
+
+/// Gateways verify bcrypt hashes, and a hash states its own cost. So only a takeover may store one.
+fn admit_password(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    let Value::Text(hash) = &record.value else { return Ok(()) };
+    if hash.as_str().chars().count() > limits::PASSWORD_HASH_CHARS && !cx.is_takeover() {
+        return Err(bad_request("this kind of record cannot have that value"));
+    }
+
+    // The user may have chosen another password while a gateway was checking the former one.
+    let has_former = || super::devices::password(cx.rows, cx.user).is_some_and(|stored| is_bcrypt(stored.as_str()));
+    if *cx.id == derived_id(REHASH, cx.user) && !has_former() {
+        return Err(bad_request("this password was changed meanwhile"));
+    }
+    Ok(())
+}
+
+fn admit_second_factor(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if record.value.get().is_some_and(|totp: Totp| totp.former_codes.is_some()) && !cx.is_takeover() {
+        return Err(bad_request("only a takeover stores the recovery codes of a former server"));
+    }
+    Ok(())
+}
 
 fn admit_invite(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let RecordKey::Id(hash) = &record.key else { return Ok(()) };

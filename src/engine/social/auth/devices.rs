@@ -180,6 +180,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             // This comes last, so that only the account's owner learns of a suspension.
             check_login(cx, user, code).map(|()| added(cx))
         }
+        (RecordKey::Id(key), Value::On) if cx.is_takeover() => {
+            Ok(Record::from_parts(Collection::Device, RecordKey::Id(*key), Value::On))
+        }
         (RecordKey::Id(key), Value::Off) => {
             let key = &added_with_code(cx, *key).filter(|_| cx.is_job()).unwrap_or(*key);
             if !is_device(cx.rows, cx.user, *key) {

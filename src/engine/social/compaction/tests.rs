@@ -179,7 +179,7 @@ fn a_secret_leaves_the_tables_and_the_log_of_every_host() {
     let deletion = Operation::set_account(Collection::Suspend, "bob", Value::On);
     for end in [Operation::set_own(Collection::Totp, Value::Off), deletion] {
         let [mut a, mut b, _] = cluster();
-        run(&mut a, BOB, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: SECRET.to_vec() })));
+        run(&mut a, BOB, Operation::set_own(Collection::Totp, Value::of(&Totp::new(SECRET.to_vec()))));
         compact_after(&mut a, 9);
         assert_eq!(values(&a, Collection::Totp, &RecordKey::Own).len(), 1);
         run(&mut a, BOB, end);

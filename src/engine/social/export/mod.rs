@@ -245,6 +245,7 @@ impl Page<'_> {
         }
         if let Payload::Post(post) = &mut payload {
             post.extension.app = None;
+            post.extension.former = None;
             post.extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {

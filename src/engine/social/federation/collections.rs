@@ -74,6 +74,10 @@ fn check_fetcher(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 }
 
 fn only_once(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if let Some(takeover) = record.value.get().and_then(|site: FederationSite| site.takeover).filter(|_| cx.is_import())
+    {
+        return crate::social::former::check_progress(cx.rows, &takeover);
+    }
     if records::last(cx.rows, cx.user, record.collection, &record.key).is_some() {
         return Err(Refusal::new(ErrorCode::AlreadyJoined, "the site's URL and key for federation cannot change"));
     }

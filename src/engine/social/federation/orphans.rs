@@ -20,7 +20,7 @@ use crate::social::tables::{names, remote};
 use crate::social::viewer::Viewer;
 use gaggle_base::id::UserId;
 use gaggle_base::{build, capability, limits};
-use gaggle_protocol::model::federation::{RemoteDraft, post_uri};
+use gaggle_protocol::model::federation::RemoteDraft;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
 use gaggle_protocol::model::record::key_of;
@@ -64,7 +64,7 @@ fn connect(commit: &mut Commit<'_, Payload>, id: &PostId, parent: Option<PostId>
     };
     let parent = parent.or_else(awaited).filter(|_| post.reply_to.is_none());
     let remote = post.extension.federated.as_ref().and_then(|federated| federated.remote.as_ref());
-    let key = remote.map_or_else(|| key_of(post_uri(&base(), id)), |remote| remote.key);
+    let key = remote.map_or_else(|| key_of(remote::local_post_uri(rows, &base(), id)), |remote| remote.key);
     let replies: Vec<PostId> = Merged::new(view, &[Source::all(Topic::Orphans(key))], None)
         .take(limits::LATE_REPLIES_MAX)
         .filter_map(|item| Some(PostId { author: item.user, request: item.cause(rows)?.request }))

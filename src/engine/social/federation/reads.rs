@@ -25,7 +25,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Follower;
 use gaggle_protocol::model::federation::{
-    AccountState, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState, account_uri,
+    AccountState, FederationQuery, Object, Outgoing, Page, Registration, RemoteAccount, SanctionState,
 };
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::PostId;
@@ -49,6 +49,9 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
             Value::of(&Vec::from_iter(uris.iter().take(max).map(|uri| lookup(view, &base, uri))))
         }
         FederationQuery::Uris(all) => Value::of(&Vec::from_iter(all.iter().take(max).map(|one| uri(view, &base, one)))),
+        FederationQuery::Aliases(keys) => {
+            Value::of(&Vec::from_iter(keys.iter().take(max).map(|key| crate::social::former::alias(view.rows, *key))))
+        }
         FederationQuery::Account(user) => Value::of(&account(view, *user)),
         FederationQuery::RemoteAccounts(after) => Value::of(&remote_accounts(view, *after)),
         FederationQuery::RemoteAccount(user) => Value::of(&remote_account(view, *user)),
@@ -102,7 +105,7 @@ fn knows_post(view: View<'_>, reader: UserId, post: &PostId) -> bool {
 fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
     Some(match object {
         Object::Account(user) if names::is_remote(view.rows, *user) => remote::actor(view.rows, *user)?.uri,
-        Object::Account(user) => account_uri(base, *user),
+        Object::Account(user) => remote::local_account_uri(view.rows, base, *user),
         Object::Post(post) => remote::view(view.rows, post, remote::federated(view.rows, post)?.as_ref()).uri,
     })
 }

@@ -23,8 +23,11 @@ pub(super) fn of_new(cx: Context<'_>, request: &NewPost, post: &Post) -> Result<
     let has_local_parent =
         || request.reply_to.as_ref().is_some_and(|parent| remote::federated(cx.rows, parent).is_none());
     let is_for_members = request.members_only == Some(true) || post.extension.members_only.is_some();
-    let stays = is_for_members || request.local_only == Some(true) || request.created.is_some() || cx.is_import();
-    Ok((!stays && remote::is_federating(cx.rows) && !has_local_parent()).then(|| of_local(cx.rows, post)))
+    let stays = is_for_members || request.local_only == Some(true);
+    // Other servers know the posts of a former server already, but no other old ones.
+    let is_old = request.created.is_some() || cx.is_import();
+    let may_leave = || request.former.is_some() || (!is_old && remote::is_federating(cx.rows) && !has_local_parent());
+    Ok((!stays && may_leave()).then(|| of_local(cx.rows, post)))
 }
 
 /// What an edit stores. With any value in `requested`, the author of a local post chooses to let it leave the site.

@@ -49,6 +49,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
         profile::default_visibility(cx.view(), cx.user).max(inherited).unwrap_or_default()
     });
+    if request.former.is_some() && !cx.is_import() {
+        return Err(bad_request("only a takeover gives a post a former id"));
+    }
     let mut post = stored(request, visibility);
     let audience =
         visibility.is_restricted().then(|| audience(cx, request, &post, visibility, recipients)).transpose()?;
@@ -66,7 +69,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     check_text(cx, &post, cx.text_limit())?;
     check_attachments(cx, post.extension.attachments.as_deref().unwrap_or_default(), &[])?;
     post.check(cx.user).map_err(bad_request)?;
-    if cx.is_remote() {
+    if cx.is_remote() && !cx.is_import() {
         // The post exists on its server in any case, and its text links to what it quotes.
         let dropped = post.extension.quote.take_if(|quoted| quotes::check(cx, quoted, visibility).is_err());
         if let (Some(_), Some(audience), Some(federated)) = (dropped, &mut post.extension.audience, &request.federated)
@@ -217,8 +220,9 @@ fn stored(request: &NewPost, visibility: Visibility) -> Post {
     let poll = request.poll.clone();
     let quote = request.quote.clone();
     let quote_policy = request.quote_policy;
+    let former = request.former;
     let extension =
-        build!(PostExtension { attachments, poll, quote, quote_policy, markup, ..PostExtension::default() });
+        build!(PostExtension { attachments, poll, quote, quote_policy, markup, former, ..PostExtension::default() });
     build!(Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) })
 }
 

@@ -146,6 +146,7 @@ pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     let mut topics = vec![Topic::By(author)];
     topics.extend(post.extension.created.map(|_| Topic::Imported(author)));
     topics.extend(post.extension.members_only.map(|_| Topic::MembersOnly(author)));
+    topics.extend(post.extension.former.map(Topic::Uri));
     match &post.extension.audience {
         None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
         Some(audience) => {

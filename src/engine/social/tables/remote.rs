@@ -12,7 +12,8 @@ use crate::social::tables::{names, records};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, post_uri};
+use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, account_uri, post_uri};
+use gaggle_protocol::model::former::{FormerAccount, former_id};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
@@ -31,10 +32,29 @@ pub(crate) fn is_federating(rows: &dyn Rows) -> bool {
     records::is_on(rows, operator_id(), Collection::Federating, &RecordKey::Own)
 }
 
+/// The site's identity, once it has federated.
+pub(crate) fn site(rows: &dyn Rows) -> Option<FederationSite> {
+    value(rows, operator_id(), Collection::FederationSite, &RecordKey::Id(SITE_KEY)).get()
+}
+
 /// The base of the site's URIs, once it has federated.
 pub(crate) fn site_url(rows: &dyn Rows) -> Option<String> {
-    let site = value(rows, operator_id(), Collection::FederationSite, &RecordKey::Id(SITE_KEY));
-    Some(site.get::<FederationSite>()?.url)
+    Some(site(rows)?.url)
+}
+
+fn former_account(rows: &dyn Rows, user: UserId) -> Option<FormerAccount> {
+    value(rows, operator_id(), Collection::FormerAccount, &RecordKey::Id(user)).get()
+}
+
+/// The URI of a local account, which a former server may have given it.
+pub(crate) fn local_account_uri(rows: &dyn Rows, base: &str, user: UserId) -> String {
+    former_account(rows, user).map_or_else(|| account_uri(base, user), |account| account.uri)
+}
+
+/// The same for a local post.
+pub(crate) fn local_post_uri(rows: &dyn Rows, base: &str, post: &PostId) -> String {
+    let former = former_id(post).and_then(|_| former_account(rows, post.author)?.post_uri(post));
+    former.unwrap_or_else(|| post_uri(base, post))
 }
 
 pub(crate) fn actor(rows: &dyn Rows, user: UserId) -> Option<RemoteActor> {
@@ -63,7 +83,7 @@ pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote,
     let remote = remote.map(Option::unwrap_or_default);
     let uri = match &remote {
         Some(content) => content.uri.clone(),
-        None => post_uri(&site_url(rows).unwrap_or_default(), post),
+        None => local_post_uri(rows, &site_url(rows).unwrap_or_default(), post),
     };
     let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
     FederatedView { uri, mentions, remote, updated, ..FederatedView::default() }
@@ -81,13 +101,19 @@ pub(crate) fn post_by_uri(rows: &dyn Rows, uri: &str) -> Option<PostId> {
 
 /// [`post_by_uri`] by the hash of the URI.
 pub(crate) fn post_by_key(rows: &dyn Rows, key: UserId) -> Option<PostId> {
+    let item = item_by_key(rows, key)?;
+    Some(PostId { author: item.user, request: item.cause(rows)?.request })
+}
+
+/// The first post whose URI or alias has this key.
+pub(crate) fn item_by_key(rows: &dyn Rows, key: UserId) -> Option<Item> {
     let prefix = Topic::Uri(key).key();
     let mut item = None;
     rows.ascend(Table::Topics, &prefix, &keys::end(&prefix), &mut |key, value| {
         item = Item::parse(Table::Topics, key, value);
         Walk::Stop
     });
-    item.and_then(|item| Some(PostId { author: item.user, request: item.cause(rows)?.request }))
+    item
 }
 
 /// The parts of all versions of a remote post.

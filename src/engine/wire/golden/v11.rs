@@ -156,7 +156,10 @@ fn records() -> Vec<Sample> {
     let collections = Collection::FederationSite..=Collection::FollowActivity;
     let collections = Collection::ALL.iter().filter(|collection| collections.contains(collection));
     let mut samples = vec![
-        value("FederationSite", FederationSite { url: "u".into(), key: vec![1, 2], handle_domain: None }),
+        value(
+            "FederationSite",
+            FederationSite { url: "u".into(), key: vec![1, 2], handle_domain: None, takeover: None },
+        ),
         value("DomainRule", rule),
         value("Severity", vec![Severity::Allow, Severity::Noop, Severity::Silence, Severity::Suspend]),
         value("Outgoing", outgoing()),

@@ -7,7 +7,8 @@ use gaggle_base::build;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::FederationSite;
+use gaggle_protocol::model::federation::{FederationQuery, FederationSite};
+use gaggle_protocol::model::former::{Alias, FormerAccount, FormerKey, Takeover, former_user};
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
@@ -18,6 +19,7 @@ use gaggle_protocol::model::remote::FederatedView;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::response::PostDetails;
 use gaggle_protocol::model::text::{Markup, Syntax};
+use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::model::users::admin::AccountFilter;
 use gaggle_protocol::model::users::preferences::WebVisibility;
@@ -81,8 +83,38 @@ fn markdown_and_the_narrow_audiences_have_their_golden_bytes() {
         sample("Collections", [Collection::WebVisibility, Collection::NoIndex, Collection::Disabled]),
         sample(
             "FederationSite",
-            Value::of(&FederationSite { url: "u".into(), key: vec![1], handle_domain: Some("d".into()) }),
+            Value::of(&FederationSite {
+                url: "u".into(),
+                key: vec![1],
+                handle_domain: Some("d".into()),
+                takeover: None,
+            }),
         ),
     ];
     check("wire-17-formats.txt", samples);
+}
+
+#[test]
+fn a_takeover_has_its_golden_bytes() {
+    let actor = FormerAccount { uri: "u".into(), id: "1".into(), name: "N".into(), key_id: "k".into() };
+    let takeover = Some(Takeover { actor, source: user(), began: Wall(1), finished: Some(Wall(2)) });
+    let former = Some(user());
+    let samples = vec![
+        sample(
+            "FederationSite",
+            Value::of(&FederationSite { url: "u".into(), key: vec![1], handle_domain: None, takeover }),
+        ),
+        sample("FormerKey", Value::of(&FormerKey { key: vec![1, 2] })),
+        sample("Totp", Value::of(&Totp { secret: vec![1], former_codes: Some(vec!["h".into()]) })),
+        sample("NewPost", Value::of(&build!(NewPost { former, ..NewPost::new("a".parse().unwrap()) }))),
+        sample("PostExtension", Value::of(&build!(PostExtension { former, ..PostExtension::default() }))),
+        sample("Aliases", Value::of(&FederationQuery::Aliases(vec![user()]))),
+        sample("Collections", [Collection::FormerAccount, Collection::FormerKey, Collection::Alias]),
+        // Stored records have these hashes as their keys.
+        sample(
+            "Keys",
+            [former_user("https://s.example/users/Ann"), Alias::Token.key("t"), Alias::activity_key(user(), user())],
+        ),
+    ];
+    check("wire-17-takeover.txt", samples);
 }

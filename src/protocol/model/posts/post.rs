@@ -142,6 +142,11 @@ pub struct NewPost {
     /// Since cluster version 17.
     #[n(242)]
     pub members_only: Option<bool>,
+    /// The key of its [alias](crate::model::former::Alias), if a takeover imports it. It may then federate. Since cluster
+    /// version 17.
+    #[n(243)]
+    #[doc(hidden)]
+    pub former: Option<UserId>,
 }
 
 impl NewPost {
@@ -163,13 +168,14 @@ impl NewPost {
             app: None,
             is_markdown: None,
             members_only: None,
+            former: None,
         }
     }
 
     /// Whether only a process of version 17 understands it.
     #[doc(hidden)]
     pub fn needs_version_17(&self) -> bool {
-        self.is_markdown.is_some() || self.members_only.is_some()
+        self.is_markdown.is_some() || self.members_only.is_some() || self.former.is_some()
     }
 
     /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
@@ -246,6 +252,10 @@ pub struct PostExtension {
     /// `Some(true)` if it has no audience, but only the site's accounts may read it.
     #[n(242)]
     pub members_only: Option<bool>,
+    /// The key of its [alias](crate::model::former::Alias), if it was written at a former server.
+    #[n(243)]
+    #[doc(hidden)]
+    pub former: Option<UserId>,
 }
 
 impl PostExtension {
@@ -272,7 +282,10 @@ impl PostExtension {
     pub fn since(&self) -> u16 {
         let has_exclusions = self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some());
         let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
-        let is_new = self.markup.is_some() || self.members_only.is_some() || self.syntax == Some(Syntax::LongNames);
+        let is_new = self.markup.is_some()
+            || self.members_only.is_some()
+            || self.former.is_some()
+            || self.syntax == Some(Syntax::LongNames);
         let versions = [
             (is_new || attachment::need_version_17(self.attachments.as_deref().unwrap_or_default()))
                 .then_some(limits::VERSION_17),

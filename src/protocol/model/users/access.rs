@@ -60,6 +60,9 @@ pub struct SignUp {
 pub struct Totp {
     #[cbor(n(0), with = "minicbor::bytes")]
     pub secret: Vec<u8>,
+    /// The bcrypt hashes of the unused recovery codes of a former server. Each stands for the code with its index.
+    #[n(1)]
+    pub former_codes: Option<Vec<String>>,
 }
 
 /// An account's e-mail address.

@@ -8,6 +8,10 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
+/// The setting of a site that keeps its public and hashtag timelines from anonymous clients. It is `true` or unset.
+#[doc(hidden)]
+pub const HIDE_TIMELINES: &str = "hide_timelines";
+
 /// The settings of a site that hold long texts.
 pub const DOCUMENTS: [&str; 3] = ["about", "privacy_policy", "terms_of_service"];
 

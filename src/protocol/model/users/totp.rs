@@ -12,6 +12,11 @@ const STEP_MICROS: u64 = 30_000_000;
 const RECOVERY_CODES: u8 = 10;
 
 impl Totp {
+    /// A second factor with the usual recovery codes.
+    pub fn new(secret: Vec<u8>) -> Self {
+        Self { secret, former_codes: None }
+    }
+
     fn code(&self, step: u64) -> String {
         let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &self.secret), &step.to_be_bytes());
         let tag = tag.as_ref();
@@ -29,7 +34,8 @@ impl Totp {
     /// The codes for a user who has lost the app. Deriving them from the secret is safe, because the secret already
     /// passes the second factor.
     pub fn recovery_codes(&self) -> impl Iterator<Item = String> {
-        (0..RECOVERY_CODES).map(|number| {
+        let count = self.former_codes.as_ref().map_or(usize::MAX, Vec::len);
+        (0..RECOVERY_CODES).take(count).map(|number| {
             let bytes = blake3::derive_key("gaggle recovery code", &[&self.secret[..], &[number]].concat());
             BASE32_NOPAD.encode(&bytes[..10]).to_lowercase()
         })
@@ -43,7 +49,7 @@ mod tests {
     /// The last six digits of the SHA-1 vectors in appendix B of RFC 6238.
     #[test]
     fn a_code_is_that_of_the_rfc_and_is_valid_for_three_steps() {
-        let totp = Totp { secret: b"12345678901234567890".to_vec() };
+        let totp = Totp::new(b"12345678901234567890".to_vec());
         for (seconds, code) in [(1_111_111_109, "081804"), (1_234_567_890, "005924"), (2_000_000_000, "279037")] {
             let valid =
                 [0, 30, 60, 90, 120].map(|later| totp.is_current(code, Wall((seconds - 60 + later) * 1_000_000)));

@@ -111,7 +111,7 @@ impl Source {
 
     /// The default picture that stands in for it.
     fn fallback(&self) -> Option<Response> {
-        let avatar = (self.purpose == Purpose::Avatar).then(|| format!("/avatars/{}.png", ids::of_user(self.author)));
+        let avatar = (self.purpose == Purpose::Avatar).then(|| format!("/avatars/{}.png", ids::short(self.author)));
         avatar.as_deref().or((self.purpose == Purpose::Header).then_some(BLANK)).map(redirect)
     }
 }

@@ -42,6 +42,13 @@ function Texts({ saved }) {
         html`<label>${label} <${attributes.rows ? "textarea" : "input"} name=${name} dir="auto" defaultValue=${saved[name]} ...${attributes} /></label>`,
     )}
     <label>
+      ${t("Public timeline")}
+      <select name="hide_timelines">
+        <option value="">${t("Visible to everyone.")}</option>
+        <option value="true" defaultSelected=${Boolean(saved.hide_timelines)}>${t("Visible only to people who are logged in to this site.")}</option>
+      </select>
+    </label>
+    <label>
       ${t("The list of blocked servers")}
       <select name="publish_blocks">
         <option value="">${t("Only admins see it")}</option>

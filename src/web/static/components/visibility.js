@@ -2,10 +2,10 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
+import { hasNarrowAudiences } from "../lib/audiences.js";
 import { isLocalOnly } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
-import { site } from "../site/site.js";
 import { useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
@@ -79,7 +79,7 @@ export const visibilityOptions = (levels) => levels.map((level) => html`<option 
  * @param {(value: Visibility) => void} [props.onChange] Omitted if the visibility cannot be changed.
  */
 export function VisibilitySelect({ value, hintId, onChange }) {
-  const { narrow_audiences: hasMembers } = useSignal(site);
+  const hasMembers = useSignal(hasNarrowAudiences);
   /** @param {{ target: HTMLSelectElement }} event */
   const change = ({ target }) => onChange?.(/** @type {Visibility} */ (target.value));
   return html`<label class="visibility-select ${value}">

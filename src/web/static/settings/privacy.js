@@ -5,12 +5,12 @@ import { patch } from "../api.js";
 import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
 import { MARKDOWN, PLAIN, defaultFormat } from "../composer/format.js";
 import { useForm } from "../dialog.js";
+import { hasNarrowAudiences } from "../lib/audiences.js";
 import { rich, t } from "../lib/i18n.js";
 import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
 import { useSignal } from "../signal.js";
-import { site } from "../site/site.js";
 
 /** @type {Record<string, { label: string, hint: string }>} */
 const FOR_VISITORS = {
@@ -21,7 +21,7 @@ const FOR_VISITORS = {
 
 export function PrivacySettings() {
   const account = useSignal(me);
-  const { narrow_audiences: canHide } = useSignal(site);
+  const canHide = useSignal(hasNarrowAudiences);
   // Only what the user has changed is sent, so a stale tab cannot undo a setting made on another device.
   const [changes, setChanges] = useState({});
   const { onSubmit, isBusy, error } = useForm(async () => {

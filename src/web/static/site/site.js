@@ -2,6 +2,7 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { get, post, remove } from "../api.js";
+import { hasNarrowAudiences } from "../lib/audiences.js";
 import { federates, ownDomain } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { findMe, me } from "../me.js";
@@ -17,12 +18,13 @@ const KEPT = "site";
 /** The `name`, `description`, `icon` and `rules` that admins have set. The values of the last visit apply until they are read. */
 export const site = new Signal(JSON.parse(localStorage.getItem(KEPT) ?? "null") ?? { rules: [] });
 
-function takeFederation() {
+function takeFeatures() {
   ownDomain.set(site.value.domain ?? "");
+  hasNarrowAudiences.set(Boolean(site.value.narrow_audiences));
   if (Boolean(site.value.federation) !== federates.value) federates.set(!federates.value);
 }
-takeFederation();
-site.watch(takeFederation);
+takeFeatures();
+site.watch(takeFeatures);
 
 export async function loadSite() {
   const found = await get("/api/gaggle/site").catch(() => null);

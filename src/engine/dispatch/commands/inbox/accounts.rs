@@ -6,8 +6,6 @@ use crate::social::context::bad_request;
 use crate::social::tables::remote;
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
-use gaggle_base::id::UserName;
-use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::ActorDraft;
@@ -21,8 +19,7 @@ use gaggle_protocol::planner::plan::{Condition, Plan};
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {
     let Sender { view, user, .. } = sender;
     let ActorDraft { actor, display_name, about, indexable } = draft;
-    let name = actor.handle.split_once('@').filter(|_| actor.handle.len() <= limits::HANDLE_BYTES_MAX);
-    let Some(name) = name.and_then(|(name, _)| registered_name(name)).filter(|_| remote_id(&actor.uri) == user) else {
+    let Some(name) = actor.registered_name().filter(|_| remote_id(&actor.uri) == user) else {
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
     // Earlier processes leave no hold on an account that their users name.
@@ -53,10 +50,4 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> 
     let old_parts = before.into_iter().flat_map(|before| before.profile.parts);
     remove_parts(plan, old_parts.filter(|key| !actor.profile.parts.contains(key)));
     Ok(())
-}
-
-/// The name in the registration, which only the search for accounts uses. Other servers allow more characters than we do.
-fn registered_name(name: &str) -> Option<UserName> {
-    let plain = name.chars().map(|char| if char.is_ascii_alphanumeric() { char } else { '_' });
-    plain.take(32).collect::<String>().parse().ok()
 }

@@ -99,7 +99,7 @@ fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
 fn a_secret_gets_an_id_that_compaction_can_remove() {
     let mut host = upgraded();
     let keyed = build!(ActTerms { is_keyed: true, ..ActTerms::default() });
-    act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp { secret: vec![7; 20] }))).unwrap();
+    act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp::new(vec![7; 20])))).unwrap();
     let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
     assert!(row.cause.request.uuid().is_some());
 }

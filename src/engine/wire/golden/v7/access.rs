@@ -33,6 +33,6 @@ pub(super) fn samples() -> Vec<Sample> {
         value("Task.Mail.Reset", mail(Mail::Reset(user(), 9))),
         value("Task.Mail.Confirmation", mail(Mail::Confirmation(user(), "ann".into(), Wall(400)))),
         value("Queried.SignUp", Value::of(&sign_up)),
-        value("Queried.Totp", Value::of(&Totp { secret: vec![1, 2, 3] })),
+        value("Queried.Totp", Value::of(&Totp::new(vec![1, 2, 3]))),
     ]
 }

@@ -112,6 +112,7 @@ impl Operation {
                     local_only: _,
                     is_markdown,
                     members_only,
+                    former: _,
                     federated: _,
                     presentation: _,
                     visibility: _,

@@ -1,0 +1,85 @@
+//! Converts passwords, second factors, apps and tokens.
+
+use super::environment::Environment;
+use crate::items::{App, Item, Login, Token};
+use crate::keys;
+use crate::source::row::{Converted, Fault, Row};
+use crate::source::table::Table;
+use gaggle_protocol::model::job::{PushPolicy, PushSubscription};
+
+pub(super) fn tables() -> Vec<Table> {
+    // The only superapp is the web UI, whose tokens are the sessions of browsers.
+    let of_browser = "SELECT 1 FROM oauth_applications a WHERE a.id = t.application_id AND a.superapp";
+    let tokens = Table::new("tokens", "oauth_access_tokens", token)
+        .only(&format!("t.revoked_at IS NULL AND NOT EXISTS ({of_browser})"))
+        .with("user", "resource_owner_id", "users", "id")
+        .with("app", "application_id", "oauth_applications", "id")
+        .with("push", "id", "web_push_subscriptions", "access_token_id");
+    vec![Table::new("apps", "oauth_applications", app).only("NOT t.superapp"), tokens]
+}
+
+/// The login of an account, and why it is narrowed.
+pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Login, Option<&'static str>) {
+    let mut login = Login { email: user.text("email"), password: user.text("encrypted_password"), second_factor: None };
+    let has_security_keys = account.first("security_keys").is_some();
+    if user.flag("otp_required_for_login") || has_security_keys {
+        let secret = environment.secrets.decrypt(user, "otp_secret").filter(|_| user.flag("otp_required_for_login"));
+        login.second_factor = secret.and_then(|secret| keys::second_factor(&secret, user.list("otp_backup_codes")));
+        if login.second_factor.is_none() {
+            return (Login::default(), Some("its second factor cannot be taken, so it needs a reset by the staff"));
+        }
+    }
+
+    let narrowing = if has_security_keys {
+        Some("its security keys end, and its authenticator app stays")
+    } else {
+        account.first("identities").map(|_| "it has used single sign-on, so it needs a password reset")
+    };
+    (login, narrowing)
+}
+
+fn app(row: &Row) -> Converted {
+    let registration = gaggle_web::oauth::apps::App {
+        name: row.string("name"),
+        website: row.text("website"),
+        redirect_uris: row.string("redirect_uri").split_whitespace().map(str::to_owned).collect(),
+        scopes: row.text("scopes").unwrap_or_else(|| "read".to_owned()),
+        provisional: None,
+    };
+    Ok(vec![Item::App(App { client_id: row.required("uid")?, secret: row.required("secret")?, registration })])
+}
+
+fn subscription(row: &Row) -> Option<PushSubscription> {
+    let data = row.object("data");
+    let wanted = data.object("alerts");
+    // Mastodon stores whatever an app has sent, and sends nothing under a policy that it does not know.
+    let policy = match data.string("policy").as_str() {
+        "" | "all" => PushPolicy::All,
+        "followed" => PushPolicy::Followed,
+        "follower" => PushPolicy::Follower,
+        _ => PushPolicy::Nobody,
+    };
+    Some(PushSubscription {
+        is_standard: row.flag("standard"),
+        alerts: wanted.0.keys().filter(|kind| wanted.flag(kind)).cloned().collect(),
+        policy,
+        ..keys::subscription(row.text("endpoint")?, &row.string("key_p256dh"), &row.string("key_auth"))?
+    })
+}
+
+fn token(row: &Row) -> Converted {
+    if row.has("expires_in") {
+        return Fault::omitted("it expires, and Gaggle's tokens do not");
+    }
+    let app = row.first("app").unwrap_or_default();
+    let user = row.first("user").unwrap_or_default();
+    Ok(vec![Item::Token(Token {
+        text: row.required("token")?,
+        of: row.has("resource_owner_id").then(|| user.required("account_id")).transpose()?,
+        scopes: row.string("scopes"),
+        app_name: app.string("name"),
+        app_secret: app.text("secret"),
+        created: row.created(),
+        push: row.rows("push").last().and_then(subscription),
+    })])
+}

@@ -1,0 +1,129 @@
+//! Opens a Mastodon, and reads what concerns it as a whole.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::rc::Rc;
+
+use super::environment::{Environment, SERVER_ACCOUNT};
+use super::{accounts, logins, personal, posts, staff};
+use crate::items::Site;
+use crate::records;
+use crate::source::database::Database;
+use crate::source::row::Row;
+use crate::source::schema::{Schema, stop};
+use crate::source::table::Source;
+use gaggle_ops::error::Error;
+
+/// The newest migrations of 4.3.0, and of the newest schema that is known.
+const MIGRATIONS: RangeInclusive<u64> = 20_241_007_071_624..=20_260_812_154_114;
+
+/// The settings for who may read each timeline.
+const FEEDS: [&str; 4] =
+    ["local_live_feed_access", "remote_live_feed_access", "local_topic_feed_access", "remote_topic_feed_access"];
+
+/// Connects to a database, given the file with the server's environment.
+pub async fn open(address: &str, environment: &Path) -> Result<Source, Error> {
+    let environment = Rc::new(Environment::read(environment)?);
+    let (database, warning) = Database::postgres(address).await?;
+    let mut schema = Schema::read(&database).await?;
+    check_version(&database, &schema).await?;
+    schema.check(include_str!("columns.txt"))?;
+    check_secrets(&database, &environment).await?;
+
+    let rows = database.rows("SELECT * FROM settings").await?;
+    let settings = BTreeMap::from_iter(rows.iter().map(|row| (row.string("var"), staff::setting(row))));
+    let site = site(&database, &schema, &environment, &settings).await?;
+    let hides_pages = settings.get("noindex").is_some_and(|value| value == "true");
+    let defaults = accounts::Defaults { hides_pages };
+
+    let tables = [
+        vec![accounts::members(&environment, defaults)],
+        logins::tables(),
+        posts::tables(&environment, &schema),
+        personal::tables(),
+        staff::tables(&environment),
+        personal::markers(),
+    ];
+    let tables = tables.into_iter().flatten().collect();
+    Ok(Source { database, schema, site, tables, remote_accounts: accounts::remote(&environment), warning })
+}
+
+async fn check_version(database: &Database, schema: &Schema) -> Result<(), Error> {
+    if !schema.has("schema_migrations") || !schema.has("statuses") {
+        return Err(Error::invalid("this is not the database of a Mastodon"));
+    }
+    let newest =
+        database.rows("SELECT max(version) AS version FROM schema_migrations").await?.pop().unwrap_or_default();
+    match newest.number::<u64>("version") {
+        Some(version) if MIGRATIONS.contains(&version) => Ok(()),
+        Some(version) if version < *MIGRATIONS.start() => {
+            Err(stop(format!("the schema version {version}")).hint("upgrade the server to Mastodon 4.3 or later first"))
+        }
+        Some(_) | None => Err(stop(format!("the schema version {}", newest.string("version")))),
+    }
+}
+
+fn wrong_secrets() -> Error {
+    Error::invalid("the server's keys and second factors cannot be decrypted, so nothing was written").hint(
+        "--env must have its ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY and ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT",
+    )
+}
+
+/// One second factor may be damaged, but not all of them.
+async fn check_secrets(database: &Database, environment: &Environment) -> Result<(), Error> {
+    let users = database.rows("SELECT * FROM users WHERE otp_secret IS NOT NULL ORDER BY id LIMIT 20").await?;
+    let is_sealed = |user: &&Row| user.object("otp_secret").has("p");
+    let opened =
+        Vec::from_iter(users.iter().filter(is_sealed).map(|user| environment.secrets.decrypt(user, "otp_secret")));
+    if !opened.is_empty() && opened.iter().all(Option::is_none) { Err(wrong_secrets()) } else { Ok(()) }
+}
+
+async fn site(
+    database: &Database,
+    schema: &Schema,
+    environment: &Environment,
+    stored: &BTreeMap<String, String>,
+) -> Result<Site, Error> {
+    let row = database.rows(&format!("SELECT * FROM accounts WHERE id = {SERVER_ACCOUNT}")).await?.pop();
+    let mut row = row.ok_or_else(|| Error::invalid("the database lacks the server's own account"))?;
+    if schema.has("keypairs") {
+        let keys =
+            database.rows(&format!("SELECT * FROM keypairs WHERE account_id = {SERVER_ACCOUNT} ORDER BY id")).await?;
+        row.0.insert("keys".to_owned(), keys.into_iter().map(|key| key.0).collect());
+    }
+    let identity = accounts::identity(environment, &row);
+    let (actor, key) = identity.map_err(|_| Error::invalid("the server's own account is damaged"))?;
+
+    let stored = |name: &str| stored.get(name).map_or("", String::as_str);
+    let (registration, needs_approval) = match stored("registrations_mode") {
+        "open" => ("open", false),
+        "approved" => ("open", true),
+        // Invites work on a closed server too.
+        "none" | "" => ("invite", false),
+        other => return Err(stop(format!("the registrations_mode {other:?}"))),
+    };
+    let is_allow_list = environment.is_allow_list();
+    let signs = environment.get("AUTHORIZED_FETCH").unwrap_or(stored("authorized_fetch")) == "true";
+    let is_private = environment.is_on("DISALLOW_UNAUTHENTICATED_API_ACCESS");
+    let handle_domain = environment.get("LOCAL_DOMAIN").map(str::to_lowercase);
+    let handle_domain = handle_domain.filter(|domain| !environment.url.ends_with(&format!("://{domain}")));
+
+    let settings = [
+        Some(("people.registration", registration)),
+        Some(("people.public", if is_private || is_allow_list { "false" } else { "true" })),
+        (signs || is_allow_list).then_some(("federation.signed_fetches", "true")),
+        is_allow_list.then_some(("federation.allow_list", "true")),
+        handle_domain.as_deref().map(|domain| ("federation.handle_domain", domain)),
+    ];
+    let settings = settings.into_iter().flatten().map(|(key, value)| (key, value.to_owned())).collect();
+    let push_key = environment.get("VAPID_PRIVATE_KEY").zip(environment.get("VAPID_PUBLIC_KEY"));
+    let push_key = push_key.map(|(private, public)| [private.to_owned(), public.to_owned()]);
+    let key = key.ok_or_else(wrong_secrets)?;
+
+    let mut records = Vec::from_iter(needs_approval.then(records::approval));
+    if stored("timeline_preview") == "false" || FEEDS.iter().any(|name| !matches!(stored(name), "" | "public")) {
+        records.extend(records::hidden_timelines());
+    }
+    Ok(Site { url: environment.url.clone(), handle_domain, actor, key, push_key, settings, records })
+}

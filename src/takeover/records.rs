@@ -1,0 +1,169 @@
+//! The items for what both programs store alike.
+
+use crate::items::{Act, Follow, Item, Target};
+use crate::source::row::{Converted, Fault, Row};
+use gaggle_base::{convert, limits};
+use gaggle_client::v2::admin_model::{DOCUMENTS, HIDE_TIMELINES, Text};
+use gaggle_client::v2::entrance::EmailBlock;
+use gaggle_client::v2::federation_model::{DomainRule, Severity};
+use gaggle_client::v2::personal::{FollowOptions, MuteOptions, Note};
+use gaggle_client::v2::{Collection, Value, key_of};
+use gaggle_federation::discovery::parse_domain;
+
+/// What the account of a row has done to its target account.
+pub(crate) fn to_account(row: &Row, collection: Collection) -> Result<Act, Fault> {
+    let target = Target::Account(row.required("target_account_id")?);
+    Ok(Act::of(&row.required("account_id")?, collection, target).at(row.created()))
+}
+
+/// What the account of a row has done to its post.
+pub(crate) fn to_post(row: &Row, collection: Collection) -> Result<Act, Fault> {
+    Ok(Act::of(&row.required("account_id")?, collection, Target::Post(row.required("status_id")?)).at(row.created()))
+}
+
+/// Those of an account's own toggles that are on.
+pub(crate) fn toggles<const N: usize>(by: &str, all: [(Collection, bool); N]) -> impl Iterator<Item = Item> {
+    all.into_iter().filter(|(_, is_on)| *is_on).map(|(collection, _)| Act::of(by, collection, Target::Own).into())
+}
+
+/// A follow, as a row of either table has it.
+fn follow_of(row: &Row) -> Result<Follow, Fault> {
+    Ok(Follow {
+        by: row.required("account_id")?,
+        of: row.required("target_account_id")?,
+        at: row.required_created()?,
+        uri: row.text("uri"),
+        is_accepted: true,
+    })
+}
+
+fn with_options(row: &Row, follow: Follow) -> Converted {
+    let options =
+        FollowOptions { hides_boosts: !row.toggle("show_reblogs").unwrap_or(true), languages: row.list("languages") };
+    let mut items = vec![Item::Follow(follow)];
+    if options != FollowOptions::default() {
+        items.push(to_account(row, Collection::FollowOptions)?.with(Value::of(&options)).into());
+    }
+    if row.flag("notify") {
+        items.push(to_account(row, Collection::NotifyOfPosts)?.into());
+    }
+    Ok(items)
+}
+
+pub(crate) fn follow(row: &Row) -> Converted {
+    with_options(row, follow_of(row)?)
+}
+
+pub(crate) fn follow_request(row: &Row) -> Converted {
+    with_options(row, Follow { is_accepted: false, ..follow_of(row)? })
+}
+
+pub(crate) fn block(row: &Row) -> Converted {
+    Ok(vec![to_account(row, Collection::Block)?.known_as(row.text("uri")).into()])
+}
+
+/// A mute. The column says whether it covers notifications.
+pub(crate) fn mute(row: &Row, column: &str) -> Converted {
+    let options = MuteOptions { keeps_notifications: !row.flag(column), expires: row.date("expires_at") };
+    let mut items = vec![to_account(row, Collection::Mute)?.into()];
+    if options != MuteOptions::default() {
+        items.push(to_account(row, Collection::MuteOptions)?.with(Value::of(&options)).at(None).into());
+    }
+    Ok(items)
+}
+
+pub(crate) fn note(row: &Row) -> Converted {
+    let note = Note { text: convert::plain(&row.required("comment")?) };
+    Ok(vec![to_account(row, Collection::AccountNote)?.with(Value::of(&note)).into()])
+}
+
+pub(crate) fn bookmark(row: &Row) -> Converted {
+    Ok(vec![to_post(row, Collection::Bookmark)?.into()])
+}
+
+/// A followed hashtag, whose row has the part `tag`.
+pub(crate) fn followed_tag(row: &Row) -> Converted {
+    let name = gaggle_base::id::Hashtag::fold(&row.first("tag").unwrap_or_default().required("name")?);
+    Ok(vec![Act::of(&row.required("account_id")?, Collection::FollowTag, Target::Tag(name)).at(row.created()).into()])
+}
+
+/// The domain of a row as the cluster spells it.
+pub(crate) fn domain(row: &Row) -> Result<String, Fault> {
+    parse_domain(row.required("domain")?.trim()).map_or(Fault::omitted("its domain is invalid"), Ok)
+}
+
+pub(crate) fn domain_rule(row: &Row, severity: Severity) -> Converted {
+    let comment = |column| convert::plain(&row.string(column));
+    let mut rule = DomainRule {
+        domain: domain(row)?,
+        severity,
+        rejects_media: row.flag("reject_media"),
+        rejects_reports: row.flag("reject_reports"),
+        public_comment: comment("public_comment"),
+        private_comment: comment("private_comment"),
+    };
+    // A long comment must not cost the block.
+    let mut narrowed = None;
+    for comment in [&mut rule.public_comment, &mut rule.private_comment] {
+        if comment.len() > limits::RECORD_BYTES_MAX / 3 {
+            comment.truncate(comment.floor_char_boundary(limits::RECORD_BYTES_MAX / 3));
+            narrowed = Some(Item::Narrowed("its comment was cut".to_owned()));
+        }
+    }
+    let act = Act::of_staff(Collection::DomainRule, Target::Id(key_of(&rule.domain))).with(Value::of(&rule));
+    Ok([act.at(row.created()).into()].into_iter().chain(narrowed).collect())
+}
+
+pub(crate) fn email_block(row: &Row, block: &EmailBlock) -> Vec<Item> {
+    vec![Act::of_staff(Collection::EmailBlock, Target::Id(block.key())).with(Value::of(block)).at(row.created()).into()]
+}
+
+/// One of the site's texts. It has no item if it is empty.
+pub(crate) fn site_text(name: &str, text: &str) -> Vec<Item> {
+    let mut text = convert::plain(text).trim().to_owned();
+    let bytes_max = if DOCUMENTS.contains(&name) { limits::LONG_TEXT_BYTES_MAX } else { limits::SITE_TEXT_BYTES_MAX };
+    let narrowed = (text.len() > bytes_max).then(|| Item::Narrowed(format!("{name} was cut to {bytes_max} bytes")));
+    text.truncate(text.floor_char_boundary(bytes_max));
+    if text.is_empty() {
+        return Vec::new();
+    }
+    let act = Act::of_staff(Collection::SiteSetting, Target::Tag(name.to_owned())).with(Value::of(&Text { text }));
+    [act.into()].into_iter().chain(narrowed).collect()
+}
+
+/// The rules of a site, whose row has them as the part `rules`. Each becomes one line.
+pub(crate) fn rules(row: &Row) -> Converted {
+    let line =
+        |rule: &Row| format!("{} {}", rule.string("text"), rule.string("hint")).trim().replace(['\r', '\n'], " ");
+    Ok(site_text("rules", &Vec::from_iter(row.rows("rules").iter().map(line)).join("\n")))
+}
+
+/// The item for a custom emoji.
+pub(crate) fn emoji(row: &Row, media: crate::items::Media) -> Converted {
+    if row.flag("disabled") {
+        return Fault::omitted("it is disabled");
+    }
+    let name = gaggle_client::v2::shortcode(&row.required("shortcode")?).or_else(Fault::omitted)?;
+    let mut items =
+        vec![Item::Picture(Act::of_staff(Collection::Emoji, Target::Tag(name.to_string())), Box::new(media))];
+    items.extend(narrowed([
+        (row.has("category_id"), "emoji have no categories"),
+        (!row.toggle("visible_in_picker").unwrap_or(true), "it is now in the picker"),
+    ]));
+    Ok(items)
+}
+
+/// The record that makes sign-ups await approval.
+pub(crate) fn approval() -> Item {
+    Act::of_staff(Collection::SignUpApproval, Target::Own).into()
+}
+
+/// The record that keeps the public and hashtag timelines from visitors.
+pub(crate) fn hidden_timelines() -> Vec<Item> {
+    site_text(HIDE_TIMELINES, "true")
+}
+
+/// The reasons that apply, as items.
+pub(crate) fn narrowed<const N: usize>(reasons: [(bool, &str); N]) -> impl Iterator<Item = Item> {
+    reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| Item::Narrowed(reason.to_owned()))
+}

@@ -1,0 +1,8 @@
+//! A former server's database, read as pages of rows.
+
+pub(crate) mod database;
+pub(crate) mod row;
+pub(crate) mod schema;
+pub(crate) mod table;
+
+pub use table::Source;

@@ -1,0 +1,15 @@
+//! Turns items into the requests of an import. Nothing here has a side effect.
+//!
+//! Each request has an id that follows from its row, so a run that is repeated writes nothing twice.
+
+mod accounts;
+mod acts;
+mod dispatch;
+mod logins;
+mod media;
+pub(crate) mod plan;
+mod posts;
+mod reading;
+mod remote_posts;
+pub(crate) mod state;
+mod text;

@@ -1,0 +1,126 @@
+//! Plans the posts of other servers. Each becomes a document again, and is then read as the inbox reads one.
+
+use serde_json::{Value as Json, json};
+
+use super::plan::{Evidence, Plan, name_of};
+use super::state::Skip;
+use crate::items::{Media, Post, RemotePost, Version};
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{build, capability};
+use gaggle_client::v2::federation_model::RemoteDraft;
+use gaggle_client::v2::former::Alias;
+use gaggle_client::v2::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteActor};
+use gaggle_client::v2::{Collection, NewPost, Operation, Poll, PostId, RecordKey, Value, Visibility};
+use gaggle_federation::Document;
+use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_web::entities::dates::wall_time;
+use gaggle_web::federation::drafts::{self, Reception, References, Via};
+
+/// What a post refers to, as far as that was taken, and the date at which it is listed.
+pub(super) struct Relations {
+    pub(super) parent: Option<PostId>,
+    pub(super) quote: Option<PostId>,
+    /// Sorted.
+    pub(super) recipients: Vec<UserId>,
+    pub(super) date: Wall,
+}
+
+/// The hash of the URI of a remote post.
+pub(super) fn key(post: &PostId) -> Option<UserId> {
+    activity_id::parse(&post.request).map(|(_, key)| key)
+}
+
+fn attachment(media: &Media) -> Json {
+    json!({
+        "type": "Document",
+        "url": media.remote_url,
+        "mediaType": media.original.content_type,
+        "name": media.description,
+        "blurhash": media.blurhash,
+        "width": media.original.size.map(|(width, _)| width),
+        "height": media.original.size.map(|(_, height)| height),
+        "focalPoint": media.focus,
+    })
+}
+
+/// The document of a post. It addresses nobody, because the former server has decided on the audience.
+fn document(author: &str, post: &Post, remote: &RemotePost, version: &Version) -> Json {
+    let mut note = json!({
+        "type": "Note",
+        "id": remote.uri,
+        "url": remote.url,
+        "attributedTo": author,
+        "inReplyTo": remote.parent_uri,
+        "published": wall_time(post.created),
+        "updated": (version.at > post.created).then(|| wall_time(version.at)),
+        "content": version.text,
+        "summary": version.warning,
+        "sensitive": version.is_sensitive,
+        "language": {"identifier": version.language},
+        "tag": remote.tags,
+        "attachment": Vec::from_iter(version.media.iter().map(attachment)),
+    });
+    if let Some(poll) = &post.poll {
+        let option = |(name, votes): &(String, u32)| json!({"name": name, "replies": {"totalItems": votes}});
+        note["type"] = "Question".into();
+        note[if poll.is_multiple { "anyOf" } else { "oneOf" }] = poll.options.iter().map(option).collect();
+        note["endTime"] = json!(poll.ends.map(wall_time));
+        note["votersCount"] = json!(poll.voters);
+    }
+    note
+}
+
+/// Writes what the inbox would write for a post, and returns its id and its poll.
+pub(super) fn write(
+    plan: &mut Plan,
+    base: &str,
+    (key, author): &(PublicKey, RemoteActor),
+    post: &Post,
+    remote: &RemotePost,
+    with: &Relations,
+) -> Result<(PostId, Option<Poll>), Skip> {
+    let version = post.versions.last().ok_or("it has no text")?;
+    let parsed = gaggle_federation::parse(document(&author.uri, post, remote, version).to_string().as_bytes());
+    let Document::Object(note) = parsed.map_err(|error| Skip::Omitted(error.to_string()))? else {
+        return Err("it is no post".into());
+    };
+    let now = plan.past(Wall(u64::MAX));
+    let reception = Reception { base, now, author, version: Some(capability::TAKEOVER), has_media: true };
+    let known =
+        References { parent: with.parent.clone(), quote: with.quote.clone(), accounts: with.recipients.clone() };
+    let (draft, parts) = drafts::of(&reception, &note, known, Via::Fetch).map_err(|_| "it is too large")?;
+    let RemoteDraft { post: stored, text, mut presentation, poll, .. } = draft;
+
+    let id = PostId { author: UserId::of(key), request: Purpose::Activity.id(stored.key) };
+    let alias = Alias::Post.key(&post.id);
+    let lasting = |(poll, ends, _): &(Poll, Option<Wall>, _)| {
+        let seconds = ends.and_then(|ends| u32::try_from(ends.0.saturating_sub(with.date.0) / 1_000_000).ok());
+        build!(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() })
+    };
+    let stored_poll = poll.as_ref().map(lasting);
+    presentation.unlisted = post.visibility == Visibility::Unlisted;
+    let federated = Federated { mentions: with.recipients.clone(), remote: Some(stored), fetched: Some(now) };
+    let request = build!(NewPost {
+        created: Some(Hlc::at(with.date)),
+        reply_to: with.parent.clone(),
+        presentation: Some(Box::new(presentation)),
+        visibility: Some(post.visibility),
+        to: with.recipients.iter().filter(|_| post.visibility.is_restricted()).copied().map(name_of).collect(),
+        poll: stored_poll.clone().map(Box::new),
+        quote: with.quote.clone(),
+        federated: Some(Box::new(federated)),
+        former: Some(alias),
+        ..NewPost::new(text)
+    });
+
+    for (part, bytes) in parts {
+        plan.set(Some(*key), (Collection::RemotePart, RecordKey::Id(part)), Value::of(&bytes), None);
+    }
+    plan.push(Some(*key), id.request.clone(), Operation::Post(request), None).evidence = Some(Evidence::Post(alias));
+    plan.require();
+    if let Some((.., tally)) = &poll {
+        plan.set(Some(*key), (Collection::RemoteTally, RecordKey::Post(id.clone())), Value::of(tally), None);
+    }
+    Ok((id, stored_poll))
+}
