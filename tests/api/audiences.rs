@@ -274,6 +274,22 @@ async fn an_export_marks_a_scheduled_post_for_members_and_has_every_undo_of_a_bo
     assert_eq!(values(&site.gaggle(&["export", "--no-private-posts"]).await.out, "boost", "value"), [false]);
 }
 
+#[test]
+fn a_site_can_keep_its_timelines_from_visitors() {
+    let site = Site::start();
+    let [ann] = site.users(["ann"]);
+    ann.call("POST", "/api/gaggle/admin/offer", "", &json!({}));
+    let post = path_of(&ann.post("#tea"));
+    let paths = ["/api/v1/timelines/public", "/api/v1/timelines/tag/tea", &post];
+    let statuses = |reader: &App| paths.map(|path| fetch(reader, path).0);
+
+    ann.call("PATCH", "/api/gaggle/admin/site", "", &json!({"hide_timelines": true}));
+    assert_eq!([statuses(&site.anonymous()), statuses(&ann)], [[401, 401, 200], [200; 3]]);
+    assert_eq!(fetch(&site.anonymous(), "/api/v1/streaming/public").0, 401);
+    ann.call("PATCH", "/api/gaggle/admin/site", "", &json!({"hide_timelines": false}));
+    assert_eq!(statuses(&site.anonymous()), [200; 3]);
+}
+
 /// The fixture is the export of a site on which Ann has used everything that needs line version 5.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_of_version_5_keeps_every_format_and_audience() {

@@ -22,6 +22,7 @@ pub(crate) mod peer;
 mod recovery;
 mod sending;
 mod severed;
+mod takeover;
 pub(crate) mod waves;
 
 use std::fmt::Debug;
