@@ -150,11 +150,12 @@ const GROUPS: &[Group] = &[
         title: "Cluster",
         rows: &[
             Row {
-                summary: "Set machines up, add and remove them",
+                summary: "Set machines up, move a server in",
                 entries: &[
                     entry::<cluster::init::Init>("init"),
                     entry::<cluster::host::Host>("host"),
                     entry::<cluster::keepalived::Keepalived>("keepalived"),
+                    entry::<data::takeover::Takeover>("takeover"),
                 ],
             },
             Row {
@@ -184,7 +185,6 @@ const GROUPS: &[Group] = &[
                     entry::<data::import::Import>("import"),
                     entry::<data::mirror::Mirror>("mirror"),
                     entry::<data::store::Store>("store"),
-                    entry::<data::takeover::Takeover>("takeover"),
                 ],
             },
             Row {
