@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::connection::{Connection, LOCAL};
 use super::{at, cluster, converged};
+use gaggle_base::limits::LATE_ACT_WAIT;
 use gaggle_testkit::http::actions::{account, act, relationship, status};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{Site, eventually};
@@ -78,8 +79,13 @@ async fn a_request_that_waited_at_a_frozen_machine_does_not_overtake_later_acts(
         connect().await.post(&account(bob, "unblock")).await;
         let post = block_again_elsewhere(&site, &users);
         sleep_until(end).await;
+        let resumed = Instant::now();
         site.running["A"].signal(Signal::CONT);
-        assert_eq!([old.status().await, new.status().await], [503; 2], "after {outage} ms");
+        for status in [old.status().await, new.status().await] {
+            // A host that is slow to find the others stops waiting. The unblock then succeeds there, and loses the merge.
+            let may_succeed = resumed.elapsed() >= LATE_ACT_WAIT.min(Duration::from_millis(outage)) / 2;
+            assert!(status == 503 || (status == 200 && may_succeed), "{status} after {outage} ms");
+        }
         check_block_holds(&site, &users, &post, outage).await;
     }
 }
