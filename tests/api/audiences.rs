@@ -278,6 +278,7 @@ async fn an_export_marks_a_scheduled_post_for_members_and_has_every_undo_of_a_bo
 fn a_site_can_keep_its_timelines_from_visitors() {
     let site = Site::start();
     let [ann] = site.users(["ann"]);
+    let ann = with_scopes(&ann, "read+write+admin:read+admin:write");
     ann.call("POST", "/api/gaggle/admin/offer", "", &json!({}));
     let post = path_of(&ann.post("#tea"));
     let paths = ["/api/v1/timelines/public", "/api/v1/timelines/tag/tea", &post];

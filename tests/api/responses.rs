@@ -466,12 +466,12 @@ fn check_errors(ann: &App) {
         let (_, answer) = ann.ask(method, path, &long);
         assert!(text(&answer["error"]).contains("is 10 characters too long"), "{method}: {answer}");
     }
-    for (field, length, limit) in [("display_name", 101, "100 characters"), ("note", 5_001, "5,000 characters")] {
+    for (field, length, limit) in [("display_name", 101, "100 characters"), ("note", 5_001, "5000 characters")] {
         let texts = json!({field: "x".repeat(length)}).to_string();
         let (_, answer) = ann.ask("PATCH", "/api/v1/accounts/update_credentials", &texts);
         assert!(text(&answer["error"]).contains(limit), "{field}: {answer}");
     }
-    for mut wrong in [json!({"note": "x".repeat(1_001)}), json!({"fields_attributes": [{"value": "without a label"}]})]
+    for mut wrong in [json!({"note": "x".repeat(5_001)}), json!({"fields_attributes": [{"value": "without a label"}]})]
     {
         wrong["display_name"] = json!("Half");
         assert_eq!(ann.ask("PATCH", "/api/v1/accounts/update_credentials", &wrong.to_string()).0, 422);

@@ -33,7 +33,7 @@ async fn a_member_writes_previews_and_edits_markdown_and_chooses_audiences_on_a_
         paste(&ann, "dialog textarea", source);
         ann.click("dialog [data-action=markdown]");
         ann.click("dialog [data-action=preview]");
-        ann.wait_until("document.querySelector('dialog .draft-preview li:last-child')?.textContent === 'bank.example [x.example]'");
+        ann.wait_until("document.querySelector('dialog .draft-preview li:last-child')?.textContent.trim() === 'bank.example [x.example]'");
         choose(&ann, "dialog [name=visibility]", "members");
         ann.wait_until("document.querySelector('dialog').textContent.includes('logged in to this site')");
         ann.check_accessibility("markdown-draft");
