@@ -167,3 +167,20 @@ pub(crate) fn hidden_timelines() -> Vec<Item> {
 pub(crate) fn narrowed<const N: usize>(reasons: [(bool, &str); N]) -> impl Iterator<Item = Item> {
     reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| Item::Narrowed(reason.to_owned()))
 }
+
+pub(crate) fn poll_id(row: &Row) -> Converted {
+    Ok(vec![Item::PollId { id: row.required("id")?, post: row.required("status_id")? }])
+}
+
+/// A vote, whose row has the part `poll`.
+pub(crate) fn vote(row: &Row) -> Converted {
+    let post = Target::Post(row.first("poll").unwrap_or_default().required("status_id")?);
+    let act = Act::of(&row.required("account_id")?, Collection::Vote, post).at(row.created());
+    Ok(vec![Item::Vote(act, row.list("choices").iter().filter_map(|choice| choice.parse().ok()).collect())])
+}
+
+/// A muted thread, whose row has the part `posts`.
+pub(crate) fn muted_thread(row: &Row) -> Converted {
+    let posts = row.rows("posts").iter().map(|post| (post.string("id"), post.text("in_reply_to_id"))).collect();
+    Ok(vec![Item::MutedThread { by: row.required("account_id")?, posts }])
+}

@@ -37,7 +37,12 @@ pub(super) fn tables() -> Vec<Table> {
             "filter_statuses",
             "filter_id",
         ),
-        Table::new("muted threads", "thread_mutes", muted_thread).with_query("posts", "thread_id", "statuses", thread),
+        Table::new("muted threads", "thread_mutes", records::muted_thread).with_query(
+            "posts",
+            "thread_id",
+            "statuses",
+            thread,
+        ),
         Table::new("conversations", "conversations", conversation),
     ]
 }
@@ -100,11 +105,6 @@ fn filter(row: &Row) -> Converted {
         keywords: row.rows("words").iter().map(|word| (word.string("keyword"), word.flag("whole_word"))).collect(),
         posts: row.each("posts", "status_id"),
     })])
-}
-
-fn muted_thread(row: &Row) -> Converted {
-    let posts = row.rows("posts").iter().map(|post| (post.string("id"), post.text("in_reply_to_id"))).collect();
-    Ok(vec![Item::MutedThread { by: row.required("account_id")?, posts }])
 }
 
 fn conversation(row: &Row) -> Converted {

@@ -75,8 +75,8 @@ pub(super) fn tables() -> Vec<Table> {
         Table::new("likes", "status_faves", like)
             .only(&format!("t.account_id IN {LOCAL} OR t.target_account_id IN {LOCAL}")),
         Table::new("bookmarks", "status_bookmarks", records::bookmark),
-        Table::new("polls", "polls", poll_id).only(&of_taken_post),
-        Table::new("votes", "poll_votes", vote).with("poll", "poll_id", "polls", "id"),
+        Table::new("polls", "polls", records::poll_id).only(&of_taken_post),
+        Table::new("votes", "poll_votes", records::vote).with("poll", "poll_id", "polls", "id"),
         scheduled,
     ]
 }
@@ -262,14 +262,4 @@ fn boost(row: &Row) -> Converted {
 fn like(row: &Row) -> Converted {
     check_approved(row)?;
     Ok(vec![records::to_post(row, Collection::Like)?.known_as(row.text("uri")).into()])
-}
-
-fn poll_id(row: &Row) -> Converted {
-    Ok(vec![Item::PollId { id: row.required("id")?, post: row.required("status_id")? }])
-}
-
-fn vote(row: &Row) -> Converted {
-    let post = Target::Post(row.first("poll").unwrap_or_default().required("status_id")?);
-    let act = Act::of(&row.required("account_id")?, Collection::Vote, post).at(row.created());
-    Ok(vec![Item::Vote(act, row.list("choices").iter().filter_map(|choice| choice.parse().ok()).collect())])
 }

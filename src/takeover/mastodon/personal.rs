@@ -32,7 +32,7 @@ pub(super) fn tables() -> Vec<Table> {
         Table::new("filters", "custom_filters", filter)
             .with("words", "id", "custom_filter_keywords", "custom_filter_id")
             .with("posts", "id", "custom_filter_statuses", "custom_filter_id"),
-        Table::new("muted threads", "conversation_mutes", muted_thread).with_query(
+        Table::new("muted threads", "conversation_mutes", records::muted_thread).with_query(
             "posts",
             "conversation_id",
             "statuses",
@@ -127,11 +127,6 @@ fn filter(row: &Row) -> Converted {
         keywords: row.rows("words").iter().map(|word| (word.string("keyword"), word.flag("whole_word"))).collect(),
         posts: row.each("posts", "status_id"),
     })])
-}
-
-fn muted_thread(row: &Row) -> Converted {
-    let posts = row.rows("posts").iter().map(|post| (post.string("id"), post.text("in_reply_to_id"))).collect();
-    Ok(vec![Item::MutedThread { by: row.required("account_id")?, posts }])
 }
 
 fn notification_policy(row: &Row) -> Converted {

@@ -105,9 +105,9 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
             accounts,
         ),
         Table::new("bookmarks", "bookmarks", records::bookmark),
-        Table::new("polls", "polls", poll_id)
+        Table::new("polls", "polls", records::poll_id)
             .only(&format!("t.status_id IN (SELECT id FROM statuses t WHERE {})", is_taken(schema))),
-        Table::new("votes", "poll_votes", vote).selected_by(votes).with("poll", "poll_id", "polls", "id"),
+        Table::new("votes", "poll_votes", records::vote).selected_by(votes).with("poll", "poll_id", "polls", "id"),
         Table::new("scheduled posts", "scheduled_statuses", scheduled)
             .with("media", "id", "media_attachments", "scheduled_status_id")
             .with("author", "account_id", "accounts", "id")
@@ -286,14 +286,4 @@ fn boost(environment: &Environment, row: &Row) -> Converted {
 fn like(environment: &Environment, row: &Row) -> Converted {
     let uri = member_uri(environment, row)?.map(|actor| format!("{actor}#likes/{}", row.string("id")));
     Ok(vec![records::to_post(row, Collection::Like)?.known_as(uri).into()])
-}
-
-fn poll_id(row: &Row) -> Converted {
-    Ok(vec![Item::PollId { id: row.required("id")?, post: row.required("status_id")? }])
-}
-
-fn vote(row: &Row) -> Converted {
-    let post = Target::Post(row.first("poll").unwrap_or_default().required("status_id")?);
-    let act = Act::of(&row.required("account_id")?, Collection::Vote, post).at(row.created());
-    Ok(vec![Item::Vote(act, row.list("choices").iter().filter_map(|choice| choice.parse().ok()).collect())])
 }
