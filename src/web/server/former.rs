@@ -70,7 +70,7 @@ impl Former {
 
     /// Reads the state until the cluster has responded. Later changes arrive through [`Self::update`].
     pub(crate) async fn load_once(&self, client: &Client) {
-        while matches!(self.state(), State::Unknown) && self.load(client).await.is_err() {
+        while self.load(client).await.is_err() {
             tokio::time::sleep(LOAD_PAUSE).await;
         }
     }
@@ -98,6 +98,10 @@ impl Former {
             None => State::None,
             Some((_, Takeover { finished: None, .. })) => State::Unfinished,
             Some((site, takeover)) => {
+                // Reading many accounts can take longer than a request waits, and none may be routed without them.
+                if matches!(self.state(), State::Unknown) {
+                    self.advance(State::Unfinished);
+                }
                 let mut users = BTreeMap::new();
                 for account in client.records::<FormerAccount>().await? {
                     users.insert(account.value.name.to_ascii_lowercase(), account.key);
@@ -106,6 +110,12 @@ impl Former {
                 State::Finished(Arc::new(Finished { base: site.url.clone(), takeover, users }))
             }
         };
+        self.advance(state);
+        Ok(())
+    }
+
+    /// Sets the state, unless the takeover has finished.
+    fn advance(&self, state: State) {
         self.state.send_if_modified(|current| {
             let is_final = matches!(current, State::Finished(_));
             if !is_final {
@@ -113,7 +123,6 @@ impl Former {
             }
             !is_final
         });
-        Ok(())
     }
 
     /// The text of an alias. A site without a takeover has none, and reads nothing.

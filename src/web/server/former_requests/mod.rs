@@ -35,9 +35,14 @@ pub(crate) enum Translated {
 pub(crate) fn is_current(gateway: &Gateway, request: &Request) -> bool {
     match *gateway.former.state.borrow() {
         State::None => !may_lack_takeover(gateway, request),
-        State::Unknown => request.uri().path() == "/" || request.uri().path().starts_with("/static/"),
+        State::Unknown => needs_no_cluster(request.uri().path()),
         State::Unfinished | State::Finished(_) => false,
     }
+}
+
+/// Whether a path is served at once while the cluster is unavailable. Load balancers time their probes.
+fn needs_no_cluster(path: &str) -> bool {
+    matches!(path, "/" | "/readyz" | "/health") || path.starts_with("/static/")
 }
 
 /// Whether a request has the token or the path of a former server, and this host may not have received the takeover yet.
