@@ -274,6 +274,25 @@ async fn an_export_marks_a_scheduled_post_for_members_and_has_every_undo_of_a_bo
     assert_eq!(values(&site.gaggle(&["export", "--no-private-posts"]).await.out, "boost", "value"), [false]);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_command_line_keeps_a_private_boost_but_makes_a_new_one_public() {
+    let site = Site::start();
+    let [ann, bob] = block_in_place(|| site.users(["ann", "bob"]));
+    let post = block_in_place(|| ann.post("worth a boost"));
+    site.gaggle_with(&["login", "bob", "--password", "--json"], b"correct horse").await.json();
+    let by_app =
+        |action| bob.call("POST", &format!("{}/{action}", path_of(&post)), "", &json!({"visibility": "private"}));
+    let boost = async || {
+        site.gaggle(&["boost", &text(&post["url"]), "--json"]).await;
+        block_in_place(|| bob.get(&format!("/api/v1/accounts/{}/statuses", bob.id))[0]["visibility"].clone())
+    };
+
+    block_in_place(|| by_app("reblog"));
+    assert_eq!(boost().await, "private");
+    block_in_place(|| by_app("unreblog"));
+    assert_eq!(boost().await, "public");
+}
+
 #[test]
 fn a_site_can_keep_its_timelines_from_visitors() {
     let site = Site::start();

@@ -15,7 +15,7 @@ use gaggle_base::limits;
 use gaggle_client::v2::FollowState;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::strike::{Measure, Strike};
-use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, Timeline, Value, reads};
+use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, RecordKey, Timeline, Value, reads};
 
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]
@@ -90,8 +90,24 @@ impl OfPost {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
         let (value, words) = self.undo.value(setting, done);
+        if setting == Collection::Boost && value == Value::On {
+            forget_boost_visibility(session, &post).await?;
+        }
         session.write(id, Operation::set_post(setting, post, value), None).await?.print_post(session.output(), &words)
     }
+}
+
+/// Removes the visibility that an app has given an earlier boost of a post. A boost that is in effect keeps its own.
+async fn forget_boost_visibility(session: &Session, post: &PostId) -> Result<(), Failure> {
+    let client = session.client();
+    let stored = async |collection| client.read(reads::records::value(collection, RecordKey::Post(post.clone()))).await;
+    if client.supports(capability::NARROW_AUDIENCES).await?
+        && stored(Collection::BoostVisibility).await? != Value::Off
+        && stored(Collection::Boost).await? == Value::Off
+    {
+        client.write(Operation::set_post(Collection::BoostVisibility, post.clone(), Value::Off)).await?;
+    }
+    Ok(())
 }
 
 /// The arguments of a switch about a person.
