@@ -32,6 +32,9 @@ const RETRANSMISSION_MIN: Duration = Duration::from_millis(200);
 /// What the wait for a close adds to the round trip, and its upper limit.
 const CLOSE_MARGIN: Duration = Duration::from_millis(10);
 const CLOSE_WAIT_MAX: Duration = Duration::from_millis(300);
+/// A reading of the kernel's state that takes longer is repeated, up to so many times in all.
+const READING_TIME_MAX: Duration = Duration::from_millis(1);
+const READINGS_MAX: u32 = 5;
 
 /// The stream that the HTTP server owns. The mutex is uncontended, and held only for a system call.
 #[derive(Debug)]
@@ -100,9 +103,24 @@ impl Connection {
         !self.is_open()
     }
 
-    /// How long ago the kernel received its last byte. A stopped process reads that much later.
-    pub(super) fn received_ago(&self) -> Option<Duration> {
-        self.info().map(|info| Duration::from_millis(info[LAST_DATA_RECEIVED_MS].into()))
+    /// How long ago the kernel received its last byte, and the time at which that was so. A stopped process reads that
+    /// much later.
+    pub(super) fn received_ago(&self) -> (Option<Duration>, Instant) {
+        read_with_time(|| self.info().map(|info| Duration::from_millis(info[LAST_DATA_RECEIVED_MS].into())))
+    }
+}
+
+/// A reading and its time. A process that resumes is often preempted, which would date a request later than it arrived.
+fn read_with_time<T>(mut read: impl FnMut() -> T) -> (T, Instant) {
+    let mut attempts = 1;
+    loop {
+        let before = Instant::now();
+        let reading = read();
+        let after = Instant::now();
+        if after - before <= READING_TIME_MAX || attempts == READINGS_MAX {
+            return (reading, after);
+        }
+        attempts += 1;
     }
 }
 
@@ -146,13 +164,20 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn a_reading_that_was_preempted_is_repeated() {
+        let mut pauses = [Duration::from_millis(30)].into_iter();
+        let (was_preempted, _) = read_with_time(|| pauses.next().map(std::thread::sleep).is_some());
+        assert!(!was_preempted);
+    }
+
+    #[tokio::test]
     async fn the_kernel_reports_waiting_bytes_and_a_closed_peer() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         client.write_all(b"x").await.unwrap();
         tokio::time::sleep(Duration::from_millis(100)).await;
         let (connection, mut stream) = Connection::new(listener.accept().await.unwrap().0);
-        assert!(connection.received_ago() >= Some(Duration::from_millis(50)), "they waited before the accept");
+        assert!(connection.received_ago().0 >= Some(Duration::from_millis(50)), "they waited before the accept");
         assert!(connection.is_open());
         drop(client);
         assert_eq!(stream.read_to_end(&mut Vec::new()).await.unwrap(), 1);

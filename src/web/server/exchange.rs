@@ -99,9 +99,9 @@ impl Exchange {
         };
         let key = parts.headers.get("idempotency-key").filter(|key| !key.is_empty());
         let connection = &exchange.app.connection;
+        let (received_ago, now) = connection.received_ago();
         // This errs towards a later arrival, so that a request never seems older than the response before it.
-        let unread = connection.received_ago().unwrap_or_default().saturating_sub(KERNEL_TICK);
-        let now = Instant::now();
+        let unread = received_ago.unwrap_or_default().saturating_sub(KERNEL_TICK);
         let subject = Subject::of(parts, body.unwrap_or_default()).await.map(Arc::new);
         exchange.received.get_or_init(|| Received {
             arrived: now.checked_sub(unread).unwrap_or(now),

@@ -77,6 +77,8 @@ async fn a_request_that_waited_at_a_frozen_machine_does_not_overtake_later_acts(
         }
         let end = Instant::now() + Duration::from_millis(outage);
         connect().await.post(&account(bob, "unblock")).await;
+        // The kernel dates an arrival only to a few ticks, and no user acts again within those.
+        sleep(Duration::from_millis(200)).await;
         let post = block_again_elsewhere(&site, &users);
         sleep_until(end).await;
         let resumed = Instant::now();
