@@ -41,6 +41,8 @@ async fn a_suspended_user_appeals_and_leaves() {
         assert_eq!(member.get("/api/gaggle/standing").status, 403);
         ann.choose("[data-account=eve]", "block");
         ann.click("[data-action=confirm]");
+        // The message of the suspension may still be shown, so it does not prove that the lock has ended.
+        ann.wait_until("!document.body.innerText.includes('Suspended and locked')");
         ann.wait_for_text("@eve is suspended.");
         admin.get("/api/gaggle/admin/log").is(200, "reported by fay");
         assert!(!member.get("/api/gaggle/standing").ok().to_string().contains("by fay"));
