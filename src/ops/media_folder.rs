@@ -3,7 +3,7 @@
 use std::fs::{DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use crate::error::Error;
 use crate::topology_file::TopologyFile;
@@ -87,19 +87,13 @@ impl MediaFolder {
         self.push_content(file, content).await
     }
 
-    /// Stores the file with any name in the cluster, as it is. The inner error is why it cannot be read.
-    pub async fn copy(&self, name: &Path, content_type: &str) -> Result<io::Result<FileRef>, Error> {
-        let path = self.path.join(name);
-        let hashed = tokio::task::spawn_blocking(move || {
-            let file = File::open(path)?;
-            disk::content_of(&file).map(|content| (file, content))
-        });
-        let (file, content) = match hashed.await? {
-            Ok(hashed) => hashed,
-            Err(error) => return Ok(Err(error)),
-        };
-        self.push_content(file, content).await?;
-        Ok(Ok(FileRef::from_parts(content.hash, content.bytes, content_type.to_owned())))
+    /// Stores any file in the cluster, as it is. The inner error is why it cannot be read.
+    pub async fn store(&self, file: File) -> Result<io::Result<Content>, Error> {
+        let hashed = tokio::task::spawn_blocking(move || disk::content_of(&file).map(|content| (file, content)));
+        match hashed.await? {
+            Ok((file, content)) => self.push_content(file, content).await.map(|_| Ok(content)),
+            Err(error) => Ok(Err(error)),
+        }
     }
 
     async fn push_content(&self, file: File, content: Content) -> Result<Pushed, Error> {

@@ -1,30 +1,26 @@
-//! Sends plans to the cluster, and reads their effects back.
+//! Sends the requests of a pass to the cluster in batches, and erases those of earlier passes.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Component, Path};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-
-use crate::items::{File, OldId};
-use crate::writer::plan::{Evidence, Owner, Plan};
+use crate::items::OldId;
+use crate::journal::Name;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::RequestId;
+use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::ClientError;
-use gaggle_client::v2::former::Alias;
-use gaggle_client::v2::{Client, FileRef, Operation, Value, reads};
+use gaggle_client::v2::former::{Alias, FormerBatch, FormerRequest};
+use gaggle_client::v2::{Action, Client, Outcome, reads, tagged};
+use gaggle_client::{Barrier, ClientError};
 use gaggle_ops::error::Error;
-use gaggle_ops::media_folder::MediaFolder;
 
-/// The plans and the files that are sent at once.
-const PLANS_IN_FLIGHT: usize = 500;
-const FILES_IN_FLIGHT: usize = 4;
+/// The most requests and bytes in one batch. A host commits nothing else meanwhile.
+pub(crate) const BATCH_REQUESTS_MAX: usize = 2_000;
+const BATCH_BYTES_MAX: usize = limits::WIDE_BODY_BYTES_MAX - 256;
 /// How often a request is tried, and the pause between attempts. Together they outlast a failover.
 const ATTEMPTS: u32 = 30;
 const PAUSE: Duration = Duration::from_millis(500);
-/// The errors of a request that an earlier run has sent, or that changes nothing.
+/// The errors of a request that another row has sent, or that changes nothing.
 const DONE: [ErrorCode; 3] = [ErrorCode::AlreadyJoined, ErrorCode::NotJoined, ErrorCode::IdReused];
 /// The errors that a row causes, and not the state of the cluster.
 const REJECTIONS: [ErrorCode; 9] = [
@@ -39,13 +35,13 @@ const REJECTIONS: [ErrorCode; 9] = [
     ErrorCode::UnknownUser,
 ];
 
-/// What a row lacks in the cluster, or why it is not there.
-pub(crate) type Verdict = Result<Vec<String>, String>;
-
+#[derive(Clone, Copy)]
 pub(crate) struct Cluster<'a> {
     /// It acts as the operators.
     pub(crate) client: &'a Client,
-    pub(crate) media: &'a MediaFolder,
+    pub(crate) hosts: u32,
+    /// The id of this pass.
+    pub(crate) pass: UserId,
 }
 
 /// Repeats a call while its error may pass.
@@ -65,71 +61,87 @@ pub(crate) async fn patiently<T>(call: impl AsyncFn() -> Result<T, ClientError>)
 }
 
 impl Cluster<'_> {
-    /// Sends plans, each after those of a lower level. The verdicts are in their order.
-    pub(crate) async fn send_all(&self, plans: &[Plan]) -> Result<Vec<Verdict>, Error> {
-        let mut verdicts = BTreeMap::new();
-        for level in BTreeSet::from_iter(plans.iter().map(|plan| plan.level)) {
-            let of_level = plans.iter().enumerate().filter(|(_, plan)| plan.level == level);
-            let sent =
-                stream::iter(of_level).map(async |(index, plan)| Ok::<_, Error>((index, self.send(plan).await?)));
-            verdicts.extend(sent.buffer_unordered(PLANS_IN_FLIGHT).try_collect::<Vec<_>>().await?);
+    /// Imports requests in their order. For each one, the result has why the cluster has rejected it, if it has.
+    pub(crate) async fn import(&self, requests: &[&FormerRequest]) -> Result<Vec<Option<String>>, Error> {
+        let mut verdicts = Vec::new();
+        let mut batch = Vec::new();
+        let mut bytes = 0;
+        for request in requests {
+            let size = tagged::encode(request).len();
+            if bytes + size > BATCH_BYTES_MAX || batch.len() == BATCH_REQUESTS_MAX {
+                verdicts.extend(self.import_batch(std::mem::take(&mut batch)).await?);
+                bytes = 0;
+            }
+            if size > BATCH_BYTES_MAX {
+                verdicts.push(Some("it is too large".to_owned()));
+            } else {
+                batch.push((*request).clone());
+                bytes += size;
+            }
         }
-        Ok(verdicts.into_values().collect())
+        verdicts.extend(self.import_batch(batch).await?);
+        Ok(verdicts)
     }
 
-    /// Sends a plan, and reads back each of its posts and records.
-    pub(crate) async fn send(&self, plan: &Plan) -> Result<Verdict, Error> {
-        let mut narrowings = plan.narrowings.clone();
-        let mut accepted = Vec::new();
-        for (index, write) in plan.writes.iter().enumerate() {
-            let Err(reason) = self.write(write.owner, &write.id, &write.op).await? else {
-                accepted.extend(&write.evidence);
-                continue;
-            };
-            if let Some(undo) = &write.undo {
-                self.write(write.owner, &self.client.new_request_id(), undo).await?.map_err(Error::failed)?;
-            }
-            if index < plan.essential || write.undo.is_some() {
-                return Ok(Err(reason));
-            }
-            narrowings.push(reason);
+    async fn import_batch(&self, requests: Vec<FormerRequest>) -> Result<Vec<Option<String>>, Error> {
+        let mut verdicts = vec![None; requests.len()];
+        if requests.is_empty() {
+            return Ok(verdicts);
         }
-
-        for evidence in accepted {
-            if !self.shows(evidence).await? {
-                return Err(Error::failed(format!("the cluster has accepted {}, but does not show it", plan.row)));
+        let outcome = self.commit(FormerBatch::Import(requests)).await?;
+        for (index, refusal) in outcome.rejected.into_iter().flatten() {
+            if let Some(verdict) = verdicts.get_mut(index).filter(|_| !DONE.contains(&refusal.code)) {
+                *verdict = Some(refusal.to_string());
             }
         }
-        Ok(Ok(narrowings))
+        Ok(verdicts)
     }
 
-    /// The inner error is why the cluster has rejected it.
-    async fn write(&self, owner: Owner, id: &RequestId, op: &Operation) -> Result<Result<(), String>, Error> {
-        let client = owner.map_or_else(|| self.client.clone(), |key| self.client.on_behalf_of(key));
-        match patiently(async || client.import(id.clone(), op.clone()).await).await {
-            Err(ClientError::Refused(error)) if DONE.contains(&error.code) => Ok(Ok(())),
-            Err(ClientError::Refused(error)) if REJECTIONS.contains(&error.code) => Ok(Err(error.to_string())),
-            result => Ok(Ok(result.map(drop)?)),
+    /// Erases requests, as far as this session has seen their entries.
+    pub(crate) async fn erase(&self, names: &[Name]) -> Result<(), Error> {
+        for names in names.chunks(BATCH_REQUESTS_MAX) {
+            self.commit(FormerBatch::Erase(names.to_vec(), self.client.token().vector)).await?;
         }
+        Ok(())
     }
 
-    /// Whether a read finds a write. After a failover, the new host may need a moment.
-    async fn shows(&self, evidence: &Evidence) -> Result<bool, Error> {
-        let find = async || match evidence {
-            Evidence::Post(alias) => {
-                Ok(self.client.read(reads::federation::aliases(vec![*alias])).await?.iter().any(Option::is_some))
-            }
-            Evidence::Record(owner, collection, key) => {
-                Ok(self.client.account_record(*owner, *collection, key.clone()).await? != Value::Off)
+    /// Commits a batch on as many hosts as the topology asks for. The journal will rely on that.
+    async fn commit(&self, batch: FormerBatch) -> Result<Outcome, Error> {
+        let action = Action::TakeOver(self.pass, batch);
+        let attempt = async || {
+            let (written, outcome) = self.client.perform_as(self.client.new_request_id(), action.clone(), None).await?;
+            let mut refusals = outcome.rejected.iter().flatten().map(|(_, refusal)| refusal);
+            match refusals.find(|refusal| !DONE.contains(&refusal.code) && !REJECTIONS.contains(&refusal.code)) {
+                Some(refusal) => Err(refusal.clone().into()),
+                None => Ok((written, outcome)),
             }
         };
         for _ in 0..ATTEMPTS {
-            if patiently(&find).await? {
-                return Ok(true);
+            let (written, outcome) = patiently(attempt).await?;
+            if !written.is_some_and(|written| written.lacks_copies(self.hosts)) {
+                return Ok(outcome);
             }
             tokio::time::sleep(PAUSE).await;
         }
-        Ok(false)
+        Err(Error::failed("too few hosts have the data, because some are down"))
+    }
+
+    /// Waits until this session has seen the entries of every host. A batch that was sent again after a failover has
+    /// entries at two hosts, and one that is missed would bring an erased post back.
+    pub(crate) async fn hear_all_hosts(&self) -> Result<(), Error> {
+        let mut missing = Vec::new();
+        for _ in 0..ATTEMPTS {
+            let reached = patiently(async || self.client.wait_at(Barrier::CURRENT).await).await?;
+            missing = Vec::from_iter(reached.missing().map(|host| host.to_string()));
+            if missing.is_empty() {
+                return Ok(());
+            }
+            if !reached.absent.is_empty() {
+                break;
+            }
+        }
+        Err(Error::failed(format!("replacing earlier writes needs every host, and {} is missing", missing.join(", ")))
+            .hint("start that host, or remove it from the cluster"))
     }
 
     /// The timestamps of those of some posts that the cluster has.
@@ -142,19 +154,5 @@ impl Cluster<'_> {
             found.extend(ids.iter().zip(texts).filter_map(timestamp));
         }
         Ok(found)
-    }
-
-    /// Stores files in the cluster. For each path, the result has the file or why it cannot be read.
-    pub(crate) async fn copy(&self, files: &[&File]) -> Result<BTreeMap<String, Result<FileRef, String>>, Error> {
-        let types = BTreeMap::from_iter(files.iter().map(|file| (&file.path, &file.content_type)));
-        let copy = async |(name, content_type): (&String, &String)| {
-            let path = Path::new(name);
-            if !path.components().all(|part| matches!(part, Component::Normal(_))) {
-                return Ok((name.clone(), Err("it is outside the media folder".to_owned())));
-            }
-            let copied = self.media.copy(path, content_type).await?;
-            Ok((name.clone(), copied.map_err(|error| error.to_string())))
-        };
-        stream::iter(types).map(copy).buffer_unordered(FILES_IN_FLIGHT).try_collect().await
     }
 }

@@ -5,7 +5,10 @@
 //! | `source` | reads a database in pages of rows, and checks its schema |
 //! | [`gotosocial`], [`mastodon`] | say which rows to read, and convert each into `items`, without side effects |
 //! | `writer` | turns items into the requests of an import, without side effects |
-//! | `cluster` | sends those requests, and reads their effects back |
+//! | `journal` | remembers which requests the cluster has, so that a later pass sends only the differences |
+//! | `queue` | holds those differences on disk, until the whole source is read |
+//! | `media` | reads the files from a folder or a bucket |
+//! | `cluster` | sends requests in batches, and erases those of earlier passes |
 //! | `run` | the order of a takeover |
 //! | `report` | counts the rows, and lists each exception |
 //!
@@ -18,14 +21,18 @@ mod cluster;
 mod documents;
 pub mod gotosocial;
 mod items;
+mod journal;
 mod keys;
 pub mod mastodon;
+mod media;
+mod queue;
 mod records;
 mod report;
 mod run;
 mod source;
 mod writer;
 
-pub use report::{Summary, Tally};
-pub use run::{Outcome, Takeover};
-pub use source::Source;
+pub use media::Media;
+pub use report::Tally;
+pub use run::{Changes, Estimate, Outcome, Pass, Summary, Takeover, check};
+pub use source::{Reading, Source};

@@ -11,20 +11,11 @@ use gaggle_ops::error::Error;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tally {
     pub what: String,
-    /// Those that the cluster has shown after they were written.
+    /// Those that the cluster has stored, in this pass or an earlier one.
     pub taken: u64,
     /// Those of the taken ones that lack something.
     pub narrowed: u64,
     pub omitted: u64,
-}
-
-/// The result of a takeover.
-#[derive(Debug, Default)]
-pub struct Summary {
-    /// In the order in which they were read.
-    pub tallies: Vec<Tally>,
-    /// The settings that were set, with their values.
-    pub settings: Vec<(&'static str, String)>,
 }
 
 pub(crate) struct Report {
@@ -42,6 +33,11 @@ impl Report {
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
         let file = BufWriter::new(file.map_err(|error| unwritable(path, &error))?);
         Ok(Self { tallies: Vec::new(), path: path.to_owned(), file })
+    }
+
+    /// Gives some rows their place in the table, which they lose if there are none.
+    pub(crate) fn reserve(&mut self, what: &str) {
+        self.tally(what);
     }
 
     fn tally(&mut self, what: &str) -> &mut Tally {
@@ -73,6 +69,7 @@ impl Report {
 
     pub(crate) fn finish(mut self) -> Result<Vec<Tally>, Error> {
         self.file.flush().map_err(|error| unwritable(&self.path, &error))?;
+        self.tallies.retain(|tally| tally.taken + tally.omitted > 0);
         Ok(self.tallies)
     }
 }

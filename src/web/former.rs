@@ -10,6 +10,9 @@ use gaggle_base::id::UserId;
 use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::{PostId, federation_model};
 
+/// The start of the path with which a member of the staff opens the copy of an unfinished takeover. A token follows.
+pub const VIEWER_LINK: &str = "/rehearsal/";
+
 static TABLE: OnceLock<RwLock<Table>> = OnceLock::new();
 
 #[derive(Default)]

@@ -76,7 +76,7 @@ impl Token {
     }
 
     /// Creates the token of a browser session.
-    pub(crate) fn of_browser() -> ApiResult<Self> {
+    pub fn of_browser() -> ApiResult<Self> {
         Ok(Self::of_session(format!("p.{}", secret()?)))
     }
 

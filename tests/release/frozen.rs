@@ -92,6 +92,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-17-loops.txt", "169fc71ee8121c0da92f2feb8a798bc5f09509a4ca529aeb072df6f2b9b09d18"),
     ("wire-17-takeover.txt", "22776702cb4f54fe4aae75a2666bc06c67110501611b06b23b555b57383cf123"),
     ("wire-17-formats.txt", "ea12232252be48f43cec13b93755f411c811df7dbac42568c638a11d56c267e8"),
+    ("wire-17-passes.txt", "a00468e0113bed86b4179fea3e803a3b9b96c1af71f897302da95c42762c1a22"),
     ("export-5.txt", "706c075dab32b1f5542557b49c30ed30fa0b96bbec566734842a29c33aed954a"),
 ];
 

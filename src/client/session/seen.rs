@@ -112,7 +112,9 @@ impl Seen {
         let is_repeatable = !body.is_import()
             && !matches!(
                 body.action(),
-                Some(Action::CheckpointInbox(_) | Action::AdvanceBulk(_) | Action::EndFollows(..))
+                Some(
+                    Action::CheckpointInbox(_) | Action::AdvanceBulk(_) | Action::EndFollows(..) | Action::TakeOver(..)
+                )
             );
         let key = *key;
         let id = body.write_id().filter(|_| is_repeatable);

@@ -6,7 +6,8 @@
 //! arrives.
 //!
 //! A set replaces those that it covers, and coexists with all others, so merges still commute (P5). The payload says
-//! which requests [may be erased](Payload::is_erasable). A local index finds them by their entries.
+//! which requests [may be erased](Payload::is_erasable). A local index finds them by their entries. The
+//! [replaceable](Payload::is_replaceable) ones have a second index, so that a scan of the first does not visit them.
 //!
 //! A set covers a block of 4,096 entries of one origin, and only up to its newest timestamp, because a fork can reuse a
 //! sequence number. A new entry with an erased request's id has effect. A set cannot name an entry that the merge had
@@ -28,6 +29,8 @@ const BLOCK: u64 = 4_096;
 /// The prefix in Meta of the index; an entry's id and its request's key follow. The row under the bare prefix says that
 /// the index is complete.
 const INDEX: &[u8] = b"m";
+/// The prefix of the index of replaceable requests. No other key of Meta starts with it.
+const REPLACEABLE: &[u8] = b"M";
 
 /// A request's user and id.
 pub(crate) type Request = (UserId, RequestId);
@@ -81,19 +84,33 @@ impl EntrySet {
 
     /// The stored requests with an entry that it names.
     pub(super) fn requests(&self, rows: &dyn Rows) -> BTreeSet<Request> {
-        let start = |block: u64| key_of(EntryId { origin: self.origin, seq: Seq(block.saturating_mul(BLOCK)) });
+        let start = |block: u64| EntryId { origin: self.origin, seq: Seq(block.saturating_mul(BLOCK)) };
         let mut found = BTreeSet::new();
-        rows.ascend(Table::Meta, &start(self.block), &start(self.block.saturating_add(1)), &mut |key, _| {
-            found.extend(parse(key).filter(|(entry, _)| self.names(entry.seq)).map(|(_, request)| request));
-            Walk::On
+        each_indexed(rows, start(self.block), start(self.block.saturating_add(1)), |entry, request| {
+            found.extend(self.names(entry.seq).then_some(request));
         });
         found
     }
 }
 
+/// The prefix of the index that has a request; `None` if it cannot be erased.
+fn index_of<P: Payload>(id: &RequestId, row: &RequestRow<P>) -> Option<&'static [u8]> {
+    if P::is_erasable(id, row.kind, &row.subject) { Some(INDEX) } else { P::is_replaceable(id).then_some(REPLACEABLE) }
+}
+
+/// Visits the requests in both indexes, from one entry of a log to just before another.
+fn each_indexed(rows: &dyn Rows, from: EntryId, to: EntryId, mut visit: impl FnMut(EntryId, Request)) {
+    for index in [INDEX, REPLACEABLE] {
+        rows.ascend(Table::Meta, &key_of(index, from), &key_of(index, to), &mut |key, _| {
+            parse(index, key).into_iter().for_each(|(entry, request)| visit(entry, request));
+            Walk::On
+        });
+    }
+}
+
 /// A request without its erased entries; `None` if none is left.
 pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: RequestRow<P>) -> Option<RequestRow<P>> {
-    if !P::is_erasable(id, row.kind, &row.subject) {
+    if index_of(id, &row).is_none() {
         return Some(row);
     }
     let is_kept = |entry: &Carrier| {
@@ -113,15 +130,12 @@ pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: Reques
 pub(super) fn sets_for<P: Payload>(rows: &dyn Rows, requests: &BTreeSet<Request>) -> Vec<EntrySet> {
     let mut sets = BTreeMap::<(Origin, u64), EntrySet>::new();
     for (user, id) in requests {
-        let row = RequestRow::<P>::get(rows, *user, id).filter(|row| P::is_erasable(id, row.kind, &row.subject));
+        let row = RequestRow::<P>::get(rows, *user, id).filter(|row| index_of(id, row).is_some());
         // After a fork, another request may have an entry with the same id.
         let is_shared = |entry: &Carrier| {
-            let prefix = key_of(entry.id());
+            let next = EntryId { origin: entry.origin, seq: entry.seq.next() };
             let mut found = false;
-            rows.ascend(Table::Meta, &prefix, &keys::end(&prefix), &mut |key, _| {
-                found |= parse(key).is_some_and(|(_, other)| !requests.contains(&other));
-                Walk::On
-            });
+            each_indexed(rows, entry.id(), next, |_, other| found |= !requests.contains(&other));
             found
         };
         for entry in row.iter().filter(|row| !row.carriers().any(is_shared)).flat_map(RequestRow::carriers) {
@@ -136,20 +150,20 @@ pub(super) fn sets_for<P: Payload>(rows: &dyn Rows, requests: &BTreeSet<Request>
     sets.into_values().collect()
 }
 
-fn key_of(entry: EntryId) -> Vec<u8> {
-    [INDEX, &keys::log(entry)].concat()
+fn key_of(index: &[u8], entry: EntryId) -> Vec<u8> {
+    [index, &keys::log(entry)].concat()
 }
 
-fn parse(key: &[u8]) -> Option<(EntryId, Request)> {
-    let (origin, rest) = key.strip_prefix(INDEX)?.split_at_checked(keys::ORIGIN)?;
+fn parse(index: &[u8], key: &[u8]) -> Option<(EntryId, Request)> {
+    let (origin, rest) = key.strip_prefix(index)?.split_at_checked(keys::ORIGIN)?;
     let (seq, request) = rest.split_first_chunk()?;
     let entry = EntryId { origin: keys::parse_origin(origin)?, seq: Seq(u64::from_be_bytes(*seq)) };
     Some((entry, keys::parse_request(request)?))
 }
 
 fn index_keys<P: Payload>((user, id): (UserId, &RequestId), row: Option<&RequestRow<P>>) -> Vec<Vec<u8>> {
-    let entries = row.filter(|row| P::is_erasable(id, row.kind, &row.subject)).into_iter();
-    entries.flat_map(RequestRow::carriers).map(|entry| [key_of(entry.id()), keys::request(user, id)].concat()).collect()
+    let Some((row, index)) = row.and_then(|row| Some((row, index_of(id, row)?))) else { return Vec::new() };
+    row.carriers().map(|entry| [key_of(index, entry.id()), keys::request(user, id)].concat()).collect()
 }
 
 /// Updates the index after the row of a request has changed.
@@ -187,14 +201,19 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
 /// The first entry of an erasable request from this one on, by origin and sequence number, with its requests.
 pub(crate) fn next(rows: &dyn Rows, from: Option<EntryId>) -> Option<(EntryId, Vec<Request>)> {
     let mut found: Option<(EntryId, Vec<Request>)> = None;
-    rows.ascend(Table::Meta, &from.map_or(INDEX.to_vec(), key_of), &keys::end(INDEX), &mut |key, _| {
-        let Some((entry, request)) = parse(key) else { return Walk::On };
-        let (first, requests) = found.get_or_insert((entry, Vec::new()));
-        if *first != entry {
-            return Walk::Stop;
-        }
-        requests.push(request);
-        Walk::On
-    });
+    rows.ascend(
+        Table::Meta,
+        &from.map_or(INDEX.to_vec(), |entry| key_of(INDEX, entry)),
+        &keys::end(INDEX),
+        &mut |key, _| {
+            let Some((entry, request)) = parse(INDEX, key) else { return Walk::On };
+            let (first, requests) = found.get_or_insert((entry, Vec::new()));
+            if *first != entry {
+                return Walk::Stop;
+            }
+            requests.push(request);
+            Walk::On
+        },
+    );
     found
 }

@@ -71,7 +71,12 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
         false
     }
 
-    /// Whether these rows may have such a request.
+    /// Whether a request with this id can be erased too, but only by a caller that names it. No scan visits it.
+    fn is_replaceable(_id: &RequestId) -> bool {
+        false
+    }
+
+    /// Whether these rows may have an [erasable](Self::is_erasable) request.
     fn may_have_erasable(_rows: &dyn Rows) -> bool {
         false
     }

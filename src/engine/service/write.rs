@@ -8,6 +8,7 @@ mod key_expiry;
 mod rejections;
 mod remote_expiry;
 mod restoration;
+mod takeover;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

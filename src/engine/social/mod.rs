@@ -31,7 +31,7 @@ pub mod expiry;
 pub(crate) mod export;
 pub(crate) mod federation;
 pub(crate) mod filters;
-pub(crate) mod former;
+pub mod former;
 pub(crate) mod graph;
 pub(crate) mod implied;
 pub(crate) mod imported_ids;

@@ -27,6 +27,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::social::former;
 use gaggle_engine::social::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Consent, Proposal};
 use gaggle_protocol::model::media::files::FileHash;
@@ -230,6 +231,8 @@ pub(crate) fn consent(rows: &dyn Rows, hosts: &BTreeSet<HostId>, proposal: &Prop
     let meta = Meta::load(rows);
     // During a snapshot the rows are not those of the held entries: a delete among them may yet be swept.
     let is_settled = meta.snapshot.is_none() && meta.unheld.vector.is_empty();
+    // A takeover copies files long before the posts that refer to them, and never copies one again.
+    let is_settled = is_settled && !former::is_unfinished(rows);
     // The proposer has not asked a host that it does not know.
     if !is_settled || proposal.hosts != names(hosts) || !meta.vector.covers(&proposal.held) {
         return Consent { files: Vec::new(), held: meta.vector };

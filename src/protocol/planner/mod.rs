@@ -65,6 +65,7 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         | Action::AdvanceBulk(_)
         | Action::EndFollows(..)
         | Action::ExpireRemote(..)
+        | Action::TakeOver(..)
         | Action::CheckpointInbox(_) => {
             return Err(Reason::OldCluster.into());
         }

@@ -219,6 +219,7 @@ impl RequestBody {
             Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => {
                 capability::FILTER_UPDATES
             }
+            Self::Perform { command, .. } if matches!(*command.0, Action::TakeOver(..)) => capability::TAKEOVER,
             Self::Perform { .. } => capability::COMMANDS,
             Self::Query(Query::Standing(_)) => capability::STANDING,
             Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,

@@ -3,7 +3,7 @@
 use crate::items::{Conversation, Filter, Item, List, Markers};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use gaggle_client::v2::personal::{FilterAction, FilterContext, FilterSettings, ListSettings, RepliesPolicy};
 use gaggle_web::ids::date_of_ulid;
 
@@ -31,12 +31,10 @@ pub(super) fn tables() -> Vec<Table> {
             .selected_by("SELECT account_id || '-' || tag_id AS id, * FROM followed_tags ORDER BY 1")
             .with("tag", "tag_id", "tags", "id"),
         Table::new("lists", "lists", list).with_query("members", "id", "list_entries", members),
-        Table::new("filters", "filters", filter).with("words", "id", "filter_keywords", "filter_id").with(
-            "posts",
-            "id",
-            "filter_statuses",
-            "filter_id",
-        ),
+        Table::new("filters", "filters", filter)
+            .written(Turn::AfterPosts)
+            .with("words", "id", "filter_keywords", "filter_id")
+            .with("posts", "id", "filter_statuses", "filter_id"),
         Table::new("muted threads", "thread_mutes", records::muted_thread).with_query(
             "posts",
             "thread_id",
@@ -68,7 +66,7 @@ pub(super) fn markers() -> Table {
             oldest_notification: date_of_ulid(&row.string("oldest")),
         })])
     };
-    Table::new("read markers", "markers", convert).selected_by(sql)
+    Table::new("read markers", "markers", convert).written(Turn::AfterPosts).selected_by(sql)
 }
 
 fn list(row: &Row) -> Converted {

@@ -3,7 +3,7 @@
 use super::media;
 use crate::items::{Act, Item, Media, Poll, Post, RemotePost, Target, Version};
 use crate::source::row::{Converted, Fault, Row};
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use crate::{documents, records};
 use gaggle_client::v2::{Collection, Visibility};
 use gaggle_federation::html;
@@ -75,7 +75,7 @@ pub(super) fn tables() -> Vec<Table> {
         Table::new("likes", "status_faves", like)
             .only(&format!("t.account_id IN {LOCAL} OR t.target_account_id IN {LOCAL}")),
         Table::new("bookmarks", "status_bookmarks", records::bookmark),
-        Table::new("polls", "polls", records::poll_id).only(&of_taken_post),
+        Table::new("polls", "polls", records::poll_id).written(Turn::AfterPosts).only(&of_taken_post),
         Table::new("votes", "poll_votes", records::vote).with("poll", "poll_id", "polls", "id"),
         scheduled,
     ]

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::config::Config;
 use super::{accounts, personal, posts, staff};
 use crate::items::Site;
-use crate::source::database::Database;
+use crate::source::database::{Database, Reading};
 use crate::source::schema::{Schema, stop};
 use crate::source::table::Source;
 use crate::{keys, records};
@@ -15,9 +15,9 @@ use gaggle_ops::error::Error;
 const MIGRATION: &str = "20250715095446";
 
 /// Opens a database, with the server's configuration file if that is given.
-pub async fn open(database: &Path, config: Option<&Path>) -> Result<Source, Error> {
+pub async fn open(database: &Path, config: Option<&Path>, reading: Reading) -> Result<Source, Error> {
     let config = Config::read(config)?;
-    let database = Database::sqlite(database).await?;
+    let database = Database::sqlite(database, reading).await?;
     let mut schema = Schema::read(&database).await?;
     if !schema.has("bun_migrations") {
         return Err(Error::invalid("this is not the database of a GoToSocial"));

@@ -5,7 +5,7 @@ use super::media;
 use crate::items::{Act, Item, Media, Report, Site, Target};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use gaggle_client::v2::Collection;
 use gaggle_client::v2::admin_model::Classification;
 use gaggle_client::v2::entrance::EmailBlock;
@@ -34,7 +34,7 @@ pub(super) fn tables(site: &Site, config: &Config) -> Result<Vec<Table>, Error> 
         Table::new("site texts", "rules", records::rules)
             .selected_by("SELECT DISTINCT 'all' AS id FROM rules WHERE NOT deleted")
             .with_query("rules", "id", "rules", rules),
-        Table::new("open reports", "reports", report).only("t.action_taken_at IS NULL"),
+        Table::new("open reports", "reports", report).written(Turn::InLastPass).only("t.action_taken_at IS NULL"),
         blocks,
         allows,
         Table::new("address blocks", "email_domain_blocks", email_block),

@@ -3,7 +3,7 @@
 use crate::items::{Act, Conversation, Filter, Item, List, Markers, Target};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use gaggle_base::id::Hashtag;
 use gaggle_client::v2::personal::{
     FilterAction, FilterContext, FilterSettings, ListSettings, NotificationPolicy, RepliesPolicy, RequestDecision,
@@ -30,6 +30,7 @@ pub(super) fn tables() -> Vec<Table> {
         Table::new("featured on profiles", "account_pins", featured),
         Table::new("lists", "lists", list).with("members", "id", "list_accounts", "list_id"),
         Table::new("filters", "custom_filters", filter)
+            .written(Turn::AfterPosts)
             .with("words", "id", "custom_filter_keywords", "custom_filter_id")
             .with("posts", "id", "custom_filter_statuses", "custom_filter_id"),
         Table::new("muted threads", "conversation_mutes", records::muted_thread).with_query(
@@ -75,7 +76,7 @@ pub(super) fn markers() -> Vec<Table> {
             .filter_map(|one| Some(Item::NotificationId(one.text("id")?, one.created()?)));
         Ok([Item::Markers(markers)].into_iter().chain(ids).collect())
     };
-    vec![Table::new("read markers", "markers", convert).selected_by(sql).with_query(
+    vec![Table::new("read markers", "markers", convert).written(Turn::AfterPosts).selected_by(sql).with_query(
         "newest",
         "id",
         "notifications",

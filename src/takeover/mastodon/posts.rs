@@ -8,7 +8,7 @@ use super::media;
 use crate::items::{Act, Item, Media, Poll, Post, Quote, RemotePost, Target, Version};
 use crate::source::row::{Converted, Fault, Row};
 use crate::source::schema::Schema;
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use crate::{documents, records};
 use gaggle_base::time::Wall;
 use gaggle_client::v2::{Collection, QuotePolicy, Visibility};
@@ -60,7 +60,8 @@ fn is_taken(schema: &Schema) -> String {
 }
 
 pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Table> {
-    let accounts = "SELECT id AS link, id, username, domain, to_jsonb(t) -> 'id_scheme' AS id_scheme FROM accounts t WHERE id IN ({ids})";
+    let scheme = if schema.has_column("accounts", "id_scheme") { ", id_scheme" } else { "" };
+    let accounts = &format!("SELECT id AS link, id, username, domain{scheme} FROM accounts WHERE id IN ({{ids}})");
     let hashtags = "SELECT s.status_id AS link, t.name FROM statuses_tags s JOIN tags t ON t.id = s.tag_id
                     WHERE s.status_id IN ({ids}) ORDER BY t.name";
     let emoji =
@@ -106,6 +107,7 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
         ),
         Table::new("bookmarks", "bookmarks", records::bookmark),
         Table::new("polls", "polls", records::poll_id)
+            .written(Turn::AfterPosts)
             .only(&format!("t.status_id IN (SELECT id FROM statuses t WHERE {})", is_taken(schema))),
         Table::new("votes", "poll_votes", records::vote).selected_by(votes).with("poll", "poll_id", "polls", "id"),
         Table::new("scheduled posts", "scheduled_statuses", scheduled)

@@ -9,7 +9,7 @@ use super::environment::{Environment, SERVER_ACCOUNT};
 use super::{accounts, logins, personal, posts, staff};
 use crate::items::Site;
 use crate::records;
-use crate::source::database::Database;
+use crate::source::database::{Database, Reading};
 use crate::source::row::Row;
 use crate::source::schema::{Schema, stop};
 use crate::source::table::Source;
@@ -23,9 +23,9 @@ const FEEDS: [&str; 4] =
     ["local_live_feed_access", "remote_live_feed_access", "local_topic_feed_access", "remote_topic_feed_access"];
 
 /// Connects to a database, given the file with the server's environment.
-pub async fn open(address: &str, environment: &Path) -> Result<Source, Error> {
+pub async fn open(address: &str, environment: &Path, reading: Reading) -> Result<Source, Error> {
     let environment = Rc::new(Environment::read(environment)?);
-    let (database, warning) = Database::postgres(address).await?;
+    let (database, warning) = Database::postgres(address, reading).await?;
     let mut schema = Schema::read(&database).await?;
     check_version(&database, &schema).await?;
     schema.check(include_str!("columns.txt"))?;

@@ -7,7 +7,7 @@ use super::media;
 use crate::items::{Act, Item, Media, Report, Target};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
-use crate::source::table::Table;
+use crate::source::table::{Table, Turn};
 use gaggle_base::convert;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::read_code;
@@ -56,7 +56,7 @@ pub(super) fn tables(environment: &Environment) -> Vec<Table> {
         ),
         Table::new("announcements", "announcements", announcement).only("t.published"),
         Table::new("invites", "invites", invite),
-        Table::new("open reports", "reports", report).only("t.action_taken_at IS NULL"),
+        Table::new("open reports", "reports", report).written(Turn::InLastPass).only("t.action_taken_at IS NULL"),
         Table::new("domain rules", "domain_blocks", domain_block),
         Table::new("domain rules", "domain_allows", |row| records::domain_rule(row, Severity::Allow)).only(&allowed),
         Table::new("address blocks", "ip_blocks", ip_block),

@@ -1,14 +1,18 @@
 //! The first and the last steps of a takeover, which concern the site as a whole.
 
+use std::path::Path;
 use std::time::Duration;
 
+use super::delivery::Delivery;
 use crate::cluster::{Cluster, patiently};
 use crate::items::Site;
+use crate::journal::{Journal, Round};
 use crate::keys;
 use crate::writer::plan::Plan;
 use crate::writer::state::Writer;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
 use gaggle_base::topology::shared::{Change, Key};
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::former::Takeover;
@@ -17,7 +21,9 @@ use gaggle_ops::error::Error;
 use gaggle_ops::settings::{self, Proposal};
 use gaggle_ops::topology_file::TopologyFile;
 use gaggle_protocol::model::job::{Checkpoint, PushKey};
+use gaggle_web::former::VIEWER_LINK;
 use gaggle_web::push::Keys;
+use gaggle_web::token::Token;
 
 /// How long a new cluster may take to create its identity for federation, and how often that is checked.
 const IDENTITY_WAIT: Duration = Duration::from_secs(60);
@@ -86,69 +92,134 @@ fn push_key(site: &Site) -> Option<PushKey> {
     Some(Keys::import(&private.try_into().ok()?, &public?.try_into().ok()?)).filter(|key| Keys::of(key).is_ok())
 }
 
-pub(super) fn writer(site: &Site) -> Writer {
+pub(super) fn writer(site: &Site, began: Wall) -> Writer {
     let host = site.url.split('/').nth(2).map(str::to_owned);
     let domains = host.into_iter().chain(site.handle_domain.clone()).collect();
-    Writer::new(site.url.clone(), domains, push_key(site).and_then(|key| Keys::of(&key).ok()))
+    Writer::new(site.url.clone(), domains, push_key(site).and_then(|key| Keys::of(&key).ok()), began)
 }
 
-/// The plan that gives the cluster the former server's identity.
-fn identity_plan(site: &Site, takeover: &Takeover) -> Plan {
-    let row = if takeover.finished.is_some() { "the end of the takeover" } else { "the site's identity" };
-    let mut plan = Plan::new(row.to_owned(), takeover.began);
+/// Rejects a journal that does not describe this cluster.
+pub(super) fn check_journal(journal: &Journal, path: &Path, earlier: Option<&Takeover>) -> Result<(), Error> {
+    let path = path.display();
+    match earlier.map(|earlier| earlier.pass) {
+        pass if pass == journal.state.pass => Ok(()),
+        Some(pass) if Some(pass) == journal.state.next_pass => Ok(()),
+        Some(_) => {
+            Err(Error::invalid(format!("this cluster has begun a takeover, and {path} is not its latest journal"))
+                .hint("name the journal of the earlier pass with --journal, or start with a new cluster"))
+        }
+        None => Err(Error::invalid(format!("{path} is the journal of another cluster"))
+            .hint("delete it, or choose another file with --journal")),
+    }
+}
+
+/// Gives the cluster the former server's identity, with the state of the takeover.
+async fn set_identity(client: &Client, site: &Site, takeover: &Takeover) -> Result<(), Error> {
     let identity = FederationSite {
         url: site.url.clone(),
         key: site.key.clone(),
         handle_domain: site.handle_domain.clone(),
         takeover: Some(takeover.clone()),
     };
-    plan.set(None, (Collection::FederationSite, RecordKey::Id(SITE_KEY)), Value::of(&identity), None);
-    plan
+    let op = Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), Value::of(&identity));
+    let id = client.new_request_id();
+    Ok(patiently(async || client.import(id.clone(), op.clone()).await).await.map(drop)?)
 }
 
-async fn send(cluster: &Cluster<'_>, plan: &Plan) -> Result<(), Error> {
-    match cluster.send(plan).await?.map(|mut narrowings| narrowings.pop()) {
-        Ok(None) => Ok(()),
-        Ok(Some(reason)) | Err(reason) => {
-            Err(Error::failed(format!("the cluster has rejected {}: {reason}", plan.row)))
+/// The changes that give the cluster the former server's settings, and end those that only an earlier pass has set.
+async fn changed_settings(
+    client: &Client,
+    file: &TopologyFile,
+    site: &Site,
+    earlier: &[String],
+) -> Result<Vec<Change>, Error> {
+    let current = settings::read(file, Some(client)).await?;
+    let mut changes = Vec::new();
+    for (name, value) in &site.settings {
+        let key = Key::find(name)?;
+        if current.value(key) != Some(value) {
+            changes.push(Change::set(key, value)?);
         }
     }
+    for name in earlier.iter().filter(|name| site.settings.iter().all(|(other, _)| other != name)) {
+        let key = Key::find(name)?;
+        changes.extend(current.value(key).map(|_| Change::unset(key)));
+    }
+    Ok(changes)
 }
 
-/// Begins a takeover, or goes on with one that was interrupted.
+/// Begins a pass. From then on, the cluster serves nobody and rejects the batches of earlier passes.
 pub(super) async fn start(
-    cluster: &Cluster<'_>,
+    client: &Client,
     file: &TopologyFile,
     site: &Site,
     earlier: Option<Takeover>,
-    source: UserId,
+    journal: &mut Journal,
 ) -> Result<Takeover, Error> {
-    let client = cluster.client;
-    if earlier.as_ref().is_some_and(|earlier| earlier.source != source) {
-        return Err(Error::invalid("the former server's data has changed since this takeover began").hint(
-            "the cluster may have posts that were deleted meanwhile: stop that server, and start with a new cluster",
-        ));
-    }
-    let change = |(key, value): &(&str, String)| Change::set(Key::find(key)?, value);
-    let changes = site.settings.iter().map(change).collect::<Result<Vec<_>, _>>()?;
+    let changes = changed_settings(client, file, site, &journal.state.settings).await?;
     let proposal = Proposal::new(file, Some(client), &changes).await?;
-
     // Somebody may have signed up while the source was read.
     if earlier.is_none() {
         check_empty(client).await?;
     }
-    let began = client.cluster_time();
-    let takeover = earlier.unwrap_or(Takeover { actor: site.actor.clone(), source, began, finished: None });
-    send(cluster, &identity_plan(site, &takeover)).await?;
-    tokio::time::sleep(GATEWAYS_WAIT).await;
-    proposal.commit().await?;
 
-    let mut plan = Plan::new("the site's settings".to_owned(), takeover.began);
+    let pass = key_of(client.new_request_id().as_str());
+    let began = earlier.as_ref().map_or_else(|| client.cluster_time(), |earlier| earlier.began);
+    let takeover = Takeover { actor: site.actor.clone(), pass, began, finished: None, viewers: None };
+    journal.state.pass = earlier.map(|earlier| earlier.pass);
+    journal.state.next_pass = Some(pass);
+    journal.save()?;
+    set_identity(client, site, &takeover).await?;
+    journal.state.pass = Some(pass);
+
+    let names = || site.settings.iter().map(|(name, _)| (*name).to_owned());
+    journal.state.settings.extend(names());
+    journal.save()?;
+    if journal.is_empty() {
+        tokio::time::sleep(GATEWAYS_WAIT).await;
+    }
+    if !changes.is_empty() {
+        proposal.commit().await?;
+    }
+    journal.state.settings = names().collect();
+    Ok(takeover)
+}
+
+/// The plan for the site's key for push messages, and for the staff's settings.
+pub(super) fn site_plan(site: &Site, writer: &mut Writer, now: Wall) -> Result<Plan, Error> {
+    let mut plan = Plan::new("the site's settings".to_owned(), now);
     if let Some(key) = push_key(site) {
         plan.set(None, (Collection::PushKey, RecordKey::Id(Keys::record_key())), Value::of(&key), None);
     }
-    writer(site).plan(&mut plan, &site.records).map_err(|_| Error::failed("the site's settings are invalid"))?;
-    send(cluster, &plan).await.map(|()| takeover)
+    writer.plan(&mut plan, &site.records).map_err(|_| Error::failed("the site's settings are invalid"))?;
+    plan.require();
+    Ok(plan)
+}
+
+/// Gives each member of the staff a session that can read the copy until the next pass. Returns their names and links.
+pub(super) async fn open_to_staff(
+    delivery: &mut Delivery<'_>,
+    site: &Site,
+    takeover: Takeover,
+    writer: &Writer,
+) -> Result<Vec<(String, String)>, Error> {
+    let mut viewers = Vec::new();
+    let mut links = Vec::new();
+    for (name, owner) in writer.staff() {
+        let token = Token::of_browser().map_err(|_| Error::failed("this machine has no random numbers"))?;
+        let mut plan = Plan::new(format!("the session of {name}"), takeover.began);
+        plan.set(Some(owner), (Collection::Device, RecordKey::Id(UserId::of(&token.key()))), Value::On, None);
+
+        // No later pass plans it again, so the next one erases it.
+        let pending = delivery.compare(plan)?;
+        if delivery.send(pending, Round::First).await?.is_ok() {
+            viewers.push(token.key());
+            links.push((name.to_owned(), format!("{}{VIEWER_LINK}{}", site.url, token.text())));
+        }
+    }
+    delivery.journal.save()?;
+    set_identity(delivery.cluster.client, site, &Takeover { viewers: Some(viewers), ..takeover }).await?;
+    Ok(links)
 }
 
 /// Lets the gateways serve, without the e-mails, push messages and fetches that the writes so far would cause.
@@ -165,9 +236,9 @@ pub(super) async fn finish(
     let op = Operation::set(Collection::JobCheckpoint, RecordKey::Id(key_of("takeover")), Value::of(&checkpoint));
 
     let written = patiently(async || client.write(op.clone()).await).await?;
-    if written.lacks_copies(u32::try_from(file.topology.hosts.len()).unwrap_or(u32::MAX)) {
+    if written.lacks_copies(cluster.hosts) {
         return Err(Error::failed("too few hosts have the data, because some are down"));
     }
     let takeover = Takeover { finished: Some(client.cluster_time()), ..takeover };
-    send(cluster, &identity_plan(site, &takeover)).await
+    set_identity(client, site, &takeover).await
 }

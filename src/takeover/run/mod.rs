@@ -1,48 +1,82 @@
-//! The order of a takeover.
+//! The order of a takeover, which has any number of passes ahead and one last pass.
 //!
-//! 1. The whole source is converted once without a write, so that an unknown value stops the run in time.
+//! 1. Before the first pass, the whole source is converted without a write, so that an unknown value stops the run in time.
 //! 2. The site's identity becomes that of the former server, marked as unfinished. Gateways then serve nothing and run no job.
-//! 3. The settings and the rows are written. A repeat sends the same requests, which the cluster recognises.
-//! 4. The jobs that those writes would cause are marked as done, and the identity as finished. A repeat then writes nothing.
+//! 3. Every row is planned, and compared with the journal. New files are copied meanwhile.
+//! 4. The writes of changed and vanished rows are erased, and then the missing ones are sent. Steps 3 and 4 are repeated for the
+//!    few tables that need the timestamps of posts.
+//! 5. A pass ahead lets the staff read the copy. The last pass marks the jobs that its writes would cause as done, and the
+//!    identity as finished. A repeat then writes nothing.
+//!
+//! An interrupted pass needs no rule of its own: it has left an earlier state, which the next pass brings up to date.
 
 mod begin;
+mod check;
+mod delivery;
+mod planning;
 mod survey;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+pub use self::check::{Estimate, check};
+pub use self::delivery::Changes;
+use self::delivery::{Delivery, Verdict};
+use self::planning::{Planner, stages};
 use crate::cluster::Cluster;
-use crate::items::{Item, Needs};
-use crate::report::{Report, Summary};
-use crate::source::row::{Fault, Row};
-use crate::source::table::{Source, Table};
+use crate::journal::{Journal, Round};
+use crate::media::Media;
+use crate::queue::Queue;
+use crate::report::{Report, Tally};
+use crate::source::table::{Source, Table, Turn};
 use crate::writer::plan::Plan;
-use crate::writer::state::{Batch, Skip, Writer};
-use gaggle_base::time::Wall;
-use gaggle_client::v2::Client;
+use gaggle_client::v2::{Client, former};
 use gaggle_ops::Work;
 use gaggle_ops::error::Error;
 use gaggle_ops::media_folder::MediaFolder;
 use gaggle_ops::reporter::Reporter;
 use gaggle_ops::topology_file::TopologyFile;
 
-/// The characters of the progress bar.
+/// The characters of the progress bar, and the rows between its updates.
 const BAR_WIDTH: u64 = 24;
+const PROGRESS_ROWS: u64 = 500;
+
+/// The kind of a pass.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pass {
+    /// The former server still runs, and the site stays closed.
+    Ahead,
+    /// It finishes the takeover.
+    Last,
+}
 
 /// How a run has ended.
 pub enum Outcome {
-    Finished(Summary),
+    Passed(Summary),
     /// An earlier run has finished, so this one wrote nothing.
     FinishedEarlier,
 }
 
-/// What a takeover needs.
+/// The result of a pass.
+#[derive(Debug)]
+pub struct Summary {
+    pub tallies: Vec<Tally>,
+    /// The settings that were set, with their values.
+    pub settings: Vec<(&'static str, String)>,
+    pub changes: Changes,
+    /// After a pass ahead, the name of each member of the staff with the link that opens the copy.
+    pub links: Vec<(String, String)>,
+}
+
+/// What a pass needs.
 pub struct Takeover<'a> {
+    pub pass: Pass,
     pub source: &'a Source,
-    /// The former server's media folder.
-    pub media: &'a Path,
+    pub media: &'a Media,
     pub topology: &'a TopologyFile,
     /// It acts as the operators.
     pub client: &'a Client,
+    /// The file in which passes remember what they have sent.
+    pub journal: &'a Path,
     /// The file that gets a line for each exception.
     pub exceptions: &'a Path,
     pub reporter: &'a dyn Reporter,
@@ -58,160 +92,90 @@ impl Takeover<'_> {
     }
 
     async fn steps(&self) -> Result<Outcome, Error> {
-        let Self { source, topology, client, reporter, .. } = *self;
-        let media = MediaFolder::new(topology, self.media.to_owned())?;
-        let cluster = Cluster { client, media: &media };
+        let Self { source, media, topology, client, reporter, .. } = *self;
+        let hosts = MediaFolder::new(topology, PathBuf::new())?;
         let earlier = begin::check_cluster(client, topology, &source.site).await?;
         if earlier.as_ref().is_some_and(|earlier| earlier.finished.is_some()) {
             return Ok(Outcome::FinishedEarlier);
         }
-        let survey = survey::read(source, self.media, reporter).await?;
+        let mut journal = Journal::open(self.journal)?;
+        begin::check_journal(&journal, self.journal, earlier.as_ref())?;
+        if earlier.is_none() {
+            survey::read(source, media, reporter).await?;
+        }
         let report = Report::create(self.exceptions)?;
 
         reporter.progress("preparing the cluster");
-        let takeover = begin::start(&cluster, topology, &source.site, earlier, survey.fingerprint).await?;
-        let writer = begin::writer(&source.site);
-        let began = takeover.began;
-        let mut pass = Pass { source, cluster: &cluster, reporter, writer, report, began, done: 0, total: survey.rows };
-        let tallies = async {
-            for table in source.tables.iter().filter(|table| source.schema.has(table.name)) {
-                pass.table(table).await?;
-            }
-            pass.untaken_tables().await?;
-            let tallies = pass.report.finish()?;
-            begin::finish(&cluster, topology, &source.site, takeover).await.map(|()| tallies)
+        let takeover = begin::start(client, topology, &source.site, earlier, &mut journal).await?;
+        let count = u32::try_from(topology.topology.hosts.len()).unwrap_or(u32::MAX);
+        let cluster = Cluster { client, hosts: count, pass: takeover.pass };
+        let delivery = Delivery { cluster, media, hosts, journal, queue: Queue::new()?, changes: Changes::default() };
+        let planner = Planner::new(source, reporter, begin::writer(&source.site, takeover.began), report);
+
+        let summary = self.pass(planner, delivery, takeover).await;
+        summary.map(Outcome::Passed).map_err(|error| match error.hint {
+            Some(_) => error,
+            None => error.hint("run the same command again: it goes on from here"),
+        })
+    }
+
+    async fn pass(
+        &self,
+        mut planner: Planner<'_>,
+        mut delivery: Delivery<'_>,
+        takeover: former::Takeover,
+    ) -> Result<Summary, Error> {
+        let site = &self.source.site;
+        let is_first = |table: &Table| match table.turn {
+            Turn::InOrder => true,
+            Turn::InLastPass => self.pass == Pass::Last,
+            Turn::AfterPosts => false,
         };
-
-        let tallies = tallies.await.map_err(|error| error.hint("run the same command again: it goes on from here"))?;
-        Ok(Outcome::Finished(Summary { tallies, settings: source.site.settings.clone() }))
-    }
-}
-
-/// The items of one row.
-struct Converted {
-    id: String,
-    items: Vec<Item>,
-}
-
-/// The pass over the source that writes.
-struct Pass<'a> {
-    source: &'a Source,
-    cluster: &'a Cluster<'a>,
-    reporter: &'a dyn Reporter,
-    writer: Writer,
-    report: Report,
-    began: Wall,
-    /// The rows that have been written, and all rows.
-    done: u64,
-    total: u64,
-}
-
-impl Pass<'_> {
-    async fn table(&mut self, table: &Table) -> Result<(), Error> {
-        let mut cursor = self.source.database.cursor(&table.sql).await?;
-        let mut waiting = Vec::new();
-        self.writer.has_all_posts = false;
-        loop {
-            let rows = self.source.complete(table, cursor.page().await?).await?;
-            if rows.is_empty() {
-                break;
-            }
-            self.show_progress(table.what);
-            self.done += rows.len() as u64;
-            let rows = self.convert(table, &rows)?;
-            waiting.extend(self.write_with_accounts(table, rows).await?);
+        let of_site = delivery.compare(begin::site_plan(site, &mut planner.writer, takeover.began)?)?;
+        planner.tables(&mut delivery, is_first).await?;
+        self.reporter.progress("erasing what has changed or vanished");
+        delivery.erase_stale(Round::First).await?;
+        if let Err(reason) = delivery.send(of_site, Round::First).await? {
+            return Err(Error::failed(format!("the cluster has rejected the site's settings: {reason}")));
         }
+        self.send_queue(&mut delivery, &mut planner.report, Round::First).await?;
 
-        self.writer.has_all_posts = true;
-        while !waiting.is_empty() {
-            let count = waiting.len();
-            waiting = self.write_with_accounts(table, waiting).await?;
-            // Posts that refer to each other in a circle would wait for ever.
-            if waiting.len() == count {
-                self.writer.waiting.clear();
+        planner.tables(&mut delivery, |table| table.turn == Turn::AfterPosts).await?;
+        delivery.erase_stale(Round::AfterPosts).await?;
+        self.send_queue(&mut delivery, &mut planner.report, Round::AfterPosts).await?;
+        planner.untaken_tables().await?;
+        let tallies = planner.report.finish()?;
+
+        let changes = delivery.changes;
+        let mut links = Vec::new();
+        match self.pass {
+            Pass::Ahead => links = begin::open_to_staff(&mut delivery, site, takeover, &planner.writer).await?,
+            Pass::Last => {
+                begin::finish(&delivery.cluster, self.topology, site, takeover).await?;
+                delivery.journal.remove();
             }
         }
-        Ok(())
+        Ok(Summary { tallies, settings: site.settings.clone(), changes, links })
     }
 
-    fn show_progress(&self, what: &str) {
-        let filled = (self.done * BAR_WIDTH).checked_div(self.total).unwrap_or(0);
-        let bar = String::from_iter((0..BAR_WIDTH).map(|place| if place < filled { '#' } else { '-' }));
-        self.reporter.progress(&format!("[{bar}] {} of {} rows: {what}", self.done, self.total));
-    }
-
-    fn convert(&mut self, table: &Table, rows: &[Row]) -> Result<Vec<Converted>, Error> {
-        let mut converted = Vec::new();
-        for row in rows {
-            let id = row.string("id");
-            match (table.convert)(row) {
-                Ok(items) => converted.push(Converted { id, items }),
-                Err(Fault::Omitted(reason) | Fault::Unknown(reason)) => {
-                    self.report.omitted(table.what, &format!("{} {id}", table.name), 1, &reason)?;
-                }
+    /// Sends the queued plans, and reports on each.
+    async fn send_queue(&self, delivery: &mut Delivery<'_>, report: &mut Report, round: Round) -> Result<(), Error> {
+        let tables = Vec::from_iter(stages(self.source).map(|(_, table)| table.what));
+        let total = delivery.queue.count;
+        let mut done = 0;
+        let report = |stage: u8, plan: &Plan, verdict: Verdict| {
+            let what = tables[usize::from(stage)];
+            if done % PROGRESS_ROWS == 0 {
+                let filled = done * BAR_WIDTH / total;
+                let bar = String::from_iter((0..BAR_WIDTH).map(|place| if place < filled { '#' } else { '-' }));
+                self.reporter.progress(&format!("[{bar}] sent {done} of {total} rows: {what}"));
             }
-        }
-        Ok(converted)
-    }
-
-    /// [`Self::write`], after the remote accounts that the rows are the first to refer to.
-    async fn write_with_accounts(&mut self, table: &Table, rows: Vec<Converted>) -> Result<Vec<Converted>, Error> {
-        let mut unknown = needs_of(&rows).accounts;
-        unknown.retain(|id| !self.writer.knows_account(id));
-        let accounts = self.source.remote_accounts(unknown.iter().copied()).await?;
-        unknown.into_iter().for_each(|id| self.writer.meet_account(id));
-
-        let accounts = self.convert(&self.source.remote_accounts, &accounts)?;
-        self.write(&self.source.remote_accounts, accounts).await?;
-        self.write(table, rows).await
-    }
-
-    /// Writes rows, and returns those that must wait for a later one.
-    async fn write(&mut self, table: &Table, rows: Vec<Converted>) -> Result<Vec<Converted>, Error> {
-        let needs = needs_of(&rows);
-        let files = self.cluster.copy(&needs.files).await?;
-        let timestamps = self.cluster.timestamps(&Vec::from_iter(needs.timestamps)).await?;
-        self.writer.batch = Batch::new(files, timestamps, self.cluster.client.cluster_time());
-
-        let mut plans = Vec::new();
-        let mut waiting = Vec::new();
-        for row in rows {
-            let mut plan = Plan::new(format!("{} {}", table.name, row.id), self.began);
-            self.writer.waiting.remove(&row.id);
-            match self.writer.plan(&mut plan, &row.items) {
-                Ok(()) => plans.push(plan),
-                Err(Skip::Omitted(reason)) => self.report.omitted(table.what, &plan.row, 1, &reason)?,
-                Err(Skip::Later) => {
-                    self.writer.waiting.insert(row.id.clone());
-                    waiting.push(row);
-                }
-            }
-        }
-
-        for (plan, verdict) in plans.iter().zip(self.cluster.send_all(&plans).await?) {
+            done += 1;
             match verdict {
-                Ok(narrowings) => self.report.taken(table.what, &plan.row, &narrowings)?,
-                Err(reason) => self.report.omitted(table.what, &plan.row, 1, &reason)?,
+                Ok(narrowings) => report.taken(what, &plan.row, &narrowings),
+                Err(reason) => report.omitted(what, &plan.row, 1, &reason),
             }
-        }
-        Ok(waiting)
+        };
+        delivery.send_queue(round, report).await
     }
-
-    async fn untaken_tables(&mut self) -> Result<(), Error> {
-        for name in &self.source.schema.untaken {
-            let sql = format!("SELECT count(*) AS count FROM \"{}\"", name.replace('"', "\"\""));
-            let count = self.source.database.rows(&sql).await?.pop().and_then(|row| row.number("count"));
-            if let Some(count) = count.filter(|count| *count > 0) {
-                let reason = format!("no row of this table is taken, and it has {count}");
-                self.report.omitted("rows of other tables", name, count, &reason)?;
-            }
-        }
-        Ok(())
-    }
-}
-
-fn needs_of(rows: &[Converted]) -> Needs<'_> {
-    let mut needs = Needs::default();
-    rows.iter().flat_map(|row| &row.items).for_each(|item| needs.add(item));
-    needs
 }

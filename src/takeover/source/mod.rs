@@ -5,4 +5,5 @@ pub(crate) mod row;
 pub(crate) mod schema;
 pub(crate) mod table;
 
+pub use database::Reading;
 pub use table::Source;

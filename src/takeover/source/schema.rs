@@ -25,6 +25,10 @@ impl Schema {
         self.tables.contains_key(table)
     }
 
+    pub(crate) fn has_column(&self, table: &str, column: &str) -> bool {
+        self.tables.get(table).is_some_and(|columns| columns.contains(column))
+    }
+
     /// Rejects an unknown column in a table that is read: that of a fork may restrict who sees a post.
     ///
     /// `known` has a paragraph for each such table, with its name and its columns. The paragraph `derived` names the tables

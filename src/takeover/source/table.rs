@@ -30,8 +30,19 @@ pub(crate) struct Table {
     /// The table in which an operator finds them. If the database lacks it, there are none.
     pub(crate) name: &'static str,
     pub(crate) sql: String,
+    pub(crate) turn: Turn,
     parts: Vec<Part>,
     pub(crate) convert: Box<dyn Fn(&Row) -> Converted>,
+}
+
+/// When the rows of a table are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Turn {
+    InOrder,
+    /// In order too, but not ahead: the cluster adds records to them that a later pass could not replace.
+    InLastPass,
+    /// In a second round, because they need the timestamps that the posts have got.
+    AfterPosts,
 }
 
 /// The rows that belong to each row of a table. They are added to it as an array.
@@ -50,7 +61,11 @@ impl Table {
     /// All rows of a table.
     pub(crate) fn new(what: &'static str, name: &'static str, convert: impl Fn(&Row) -> Converted + 'static) -> Self {
         let sql = format!("SELECT * FROM {name} ORDER BY id");
-        Self { what, name, sql, parts: Vec::new(), convert: Box::new(convert) }
+        Self { what, name, sql, turn: Turn::InOrder, parts: Vec::new(), convert: Box::new(convert) }
+    }
+
+    pub(crate) fn written(self, turn: Turn) -> Self {
+        Self { turn, ..self }
     }
 
     /// Only the rows `t` that meet a condition.
@@ -89,6 +104,11 @@ fn for_ids<'a>(sql: &str, ids: impl IntoIterator<Item = &'a str>) -> Option<Stri
 }
 
 impl Source {
+    /// The tables that the database has.
+    pub(crate) fn tables(&self) -> impl Iterator<Item = &Table> {
+        self.tables.iter().filter(|table| self.schema.has(table.name))
+    }
+
     /// Adds their parts to some rows of a table.
     pub(crate) async fn complete(&self, table: &Table, mut rows: Vec<Row>) -> Result<Vec<Row>, Error> {
         for part in table.parts.iter().filter(|part| self.schema.has(part.table)) {

@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::plan::{Plan, name_of};
-use super::state::{Account, Skip, Writer};
+use super::state::{Skip, Writer};
 use super::text::{fit, fit_line};
 use crate::items::{Member, Profile};
 use gaggle_base::id::{PublicKey, UserId, UserName};
@@ -13,7 +13,7 @@ use gaggle_client::v2::access::{EmailAddress, SignUp};
 use gaggle_client::v2::admin_model::Text;
 use gaggle_client::v2::former::{Alias, FormerKey, former_key, is_bcrypt};
 use gaggle_client::v2::remote::{Body, RemoteActor, remote_key};
-use gaggle_client::v2::{Collection, Operation, Preferences, ProfileExtras, RecordKey, Value, key_of};
+use gaggle_client::v2::{Collection, Operation, Preferences, ProfileExtras, RecordKey, Value, key_of, tagged};
 use gaggle_federation::Document;
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_web::federation::accounts;
@@ -30,7 +30,7 @@ fn lock(plan: &mut Plan, key: PublicKey) {
     let [a, b, c, d, ..] = UserId::of(&key).0;
     let at = Wall(BEFORE_ANY_FOLLOW.0 + u64::from(u32::from_be_bytes([a, b, c, d])));
     // The inbox gives the lock of a remote account this id.
-    plan.set(Some(key), (Collection::Locked, RecordKey::Own), Value::On, Some(at)).id =
+    plan.set(Some(key), (Collection::Locked, RecordKey::Own), Value::On, Some(at)).request.id =
         Purpose::Activity.id(key_of("lock"));
 }
 
@@ -76,8 +76,8 @@ impl Writer {
             plan.set(None, (Collection::SignUp, RecordKey::Id(user)), Value::of(&sign_up), Some(*created));
         } else {
             plan.push(Some(key), plan.id("register"), Operation::register(name), Some(*created));
-            self.accounts.insert(account.id.clone(), Some(Account { key, user, is_locked: member.is_locked }));
-            self.members.insert(user, key);
+            self.add_account(&account.id, key).is_locked = member.is_locked;
+            self.members.insert(user, (key, account.name.clone()));
         }
         if member.is_locked && member.application.is_none() {
             lock(plan, key);
@@ -148,8 +148,9 @@ impl Writer {
             }
         }
         plan.alias(Alias::Account, id, &ids::short(user));
-        self.accounts.insert(id.to_owned(), Some(Account { key, user, is_locked: true }));
-        self.actors.insert(user, (key, RemoteActor { keys: Vec::new(), profile: Body::default(), ..draft.actor }));
+        self.add_account(id, key).is_locked = true;
+        let actor = RemoteActor { keys: Vec::new(), profile: Body::default(), ..draft.actor };
+        self.actors.insert(user, (key, tagged::encode(&actor).into()));
         Ok(())
     }
 

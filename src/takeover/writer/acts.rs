@@ -22,7 +22,11 @@ impl Writer {
         Ok(match target {
             Target::Own => (RecordKey::Own, None),
             Target::Account(id) => self.account(id).map(|other| (RecordKey::Account(other.user), Some(other.user)))?,
-            Target::Post(id) => self.post(id).map(|(post, known)| (RecordKey::Post(post), Some(known.author)))?,
+            Target::Post(id) => {
+                let (post, _) = self.post(id)?;
+                let author = post.author;
+                (RecordKey::Post(post), Some(author))
+            }
             Target::Tag(name) => {
                 let tag: Hashtag = name.parse().map_err(|error| Skip::Omitted(format!("{name:?}: {error}")))?;
                 (RecordKey::Tag(tag), None)
@@ -35,15 +39,15 @@ impl Writer {
     pub(super) fn act(&self, plan: &mut Plan, act: &Act, value: Value) -> Result<(), Skip> {
         let by = act.by.as_ref().map(|by| self.account(by)).transpose()?;
         let (key, other) = self.record_key(&act.on)?;
-        let lasting_id = plan.lasting_id("activity");
+        let id = plan.id("activity");
         let write = plan.set(by.map(|by| by.key), (act.collection, key), value, act.at);
         let Some((by, uri)) = by.zip(act.uri.as_ref()) else { return Ok(()) };
 
         if !self.is_local(by.user) {
-            write.id = Purpose::Activity.id(key_of(uri));
+            write.request.id = Purpose::Activity.id(key_of(uri));
         } else if act.collection == Collection::Boost || other.is_some_and(|other| !self.is_local(other)) {
-            let key = Alias::activity_key(by.user, key_of(lasting_id.as_str()));
-            write.id = lasting_id;
+            let key = Alias::activity_key(by.user, key_of(id.as_str()));
+            write.request.id = id;
             plan.alias_at(key, uri);
         }
         Ok(())
@@ -84,8 +88,9 @@ impl Writer {
             let key = (Collection::BoostVisibility, RecordKey::Post(post));
             plan.set(Some(self.account(by)?.key), key, name, act.at);
         }
-        plan.essential = plan.writes.len() + 1;
-        self.act(plan, act, Value::On)
+        self.act(plan, act, Value::On)?;
+        plan.require();
+        Ok(())
     }
 
     pub(super) fn vote(&self, plan: &mut Plan, act: &Act, choices: &[u32]) -> Result<(), Skip> {

@@ -24,7 +24,10 @@ impl Writer {
             Item::Narrowed(reason) => plan.narrow(reason),
             Item::Member(member) => self.member(plan, member)?,
             Item::Remote { id, handle, document } => self.remote_account(plan, id, handle, document)?,
-            Item::Act(act) => self.act(plan, act, act.value.clone())?,
+            Item::Act(act) => {
+                self.act(plan, act, act.value.clone())?;
+                self.note_staff(act);
+            }
             Item::Follow(follow) => self.follow(plan, follow)?,
             Item::Post(post) => self.new_post(plan, post)?,
             Item::Scheduled(post) => self.scheduled_post(plan, post)?,

@@ -3,8 +3,8 @@
 use super::plan::Plan;
 use super::state::{Skip, Writer};
 use super::text::fit_line;
-use crate::items;
-use gaggle_base::id::UserId;
+use crate::items::{self, Act, Target};
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_client::token_key;
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, RecordKey, Value};
@@ -24,6 +24,18 @@ pub(super) fn app(plan: &mut Plan, app: &items::App) -> Result<(), Skip> {
 }
 
 impl Writer {
+    /// Remembers who has a role.
+    pub(super) fn note_staff(&mut self, act: &Act) {
+        if let (Collection::Role, Target::Account(id)) = (act.collection, &act.on) {
+            self.staff.extend(self.account(id).ok().map(|account| account.user));
+        }
+    }
+
+    /// The name and the first key of each member who has a role.
+    pub(crate) fn staff(&self) -> impl Iterator<Item = (&str, PublicKey)> {
+        self.staff.iter().filter_map(|user| self.members.get(user)).map(|(key, name)| (name.as_str(), *key))
+    }
+
     pub(super) fn token(&self, plan: &mut Plan, token: &items::Token) -> Result<(), Skip> {
         if token.text.contains('.') {
             return Err("it has a dot, like the tokens that Gaggle issues".into());

@@ -1,6 +1,6 @@
 //! Turns items into the requests of an import. Nothing here has a side effect.
 //!
-//! Each request has an id that follows from its row, so a run that is repeated writes nothing twice.
+//! Each request has an id that follows from its row, so a later pass finds what the cluster has of that row.
 
 mod accounts;
 mod acts;

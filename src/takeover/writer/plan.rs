@@ -1,45 +1,56 @@
 //! The requests for one row.
 
+use minicbor::{Decode, Encode};
+
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::v2::former::Alias;
-use gaggle_client::v2::{Collection, Dated, DatedWrite, Operation, RecordKey, Value, key_of, operator_id};
-use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_client::v2::former::{Alias, FormerRequest, replaceable_id};
+use gaggle_client::v2::{Collection, Dated, DatedWrite, Operation, RecordKey, Value, key_of};
+use gaggle_protocol::model::record::operator_key;
 
 /// Who writes: the first key of an account or the key of an app; `None` for the operators.
 pub(crate) type Owner = Option<PublicKey>;
 
-/// One request.
+/// What the cluster stores under one id, and so what a later pass replaces as a whole.
+#[derive(Encode, Decode)]
 pub(crate) struct Write {
-    pub(crate) owner: Owner,
-    pub(crate) id: RequestId,
-    pub(crate) op: Operation,
-    /// What shows that it has had its effect.
-    pub(crate) evidence: Option<Evidence>,
-    /// What is written if it is rejected. Its row then counts as omitted.
-    pub(crate) undo: Option<Operation>,
+    #[n(0)]
+    pub(crate) request: FormerRequest,
+    /// The edits of a post, the oldest first.
+    #[n(1)]
+    pub(crate) edits: Vec<FormerRequest>,
+    /// Whether its row is not taken without it. Any other write that is rejected only narrows the row.
+    #[n(2)]
+    pub(crate) is_essential: bool,
 }
 
-/// What a read finds after a write.
-pub(crate) enum Evidence {
-    /// The post with this alias.
-    Post(UserId),
-    /// A record of this owner.
-    Record(UserId, Collection, RecordKey),
-}
-
-/// The requests for one row, which are sent one after the other.
+/// The requests for one row, in their order.
+#[derive(Encode, Decode)]
 pub(crate) struct Plan {
     /// The table and the id of the row.
+    #[n(0)]
     pub(crate) row: String,
+    #[n(1)]
     pub(crate) writes: Vec<Write>,
-    /// The number of the first writes without which the row is not taken. Any other that is rejected only narrows it.
-    pub(crate) essential: usize,
+    #[n(2)]
     pub(crate) narrowings: Vec<String>,
-    /// It is sent after the plans of its batch that have a lower level.
-    pub(crate) level: usize,
-    /// When the takeover began. Nothing is dated later.
-    began: Wall,
+    /// When the row was read. Nothing is dated later.
+    #[n(3)]
+    now: Wall,
+    /// Whether the cluster must have the earlier rows of its table first.
+    #[n(4)]
+    pub(crate) is_ordered: bool,
+}
+
+impl Write {
+    /// Its account and its id in the cluster.
+    pub(crate) fn name(&self) -> (UserId, RequestId) {
+        (UserId::of(&self.request.key), self.request.id.clone())
+    }
+
+    pub(crate) fn requests(&self) -> impl Iterator<Item = &FormerRequest> {
+        std::iter::once(&self.request).chain(&self.edits)
+    }
 }
 
 /// An account as a request names it.
@@ -48,8 +59,8 @@ pub(super) fn name_of(user: UserId) -> String {
 }
 
 impl Plan {
-    pub(crate) fn new(row: String, began: Wall) -> Self {
-        Self { row, writes: Vec::new(), essential: 1, narrowings: Vec::new(), level: 0, began }
+    pub(crate) fn new(row: String, now: Wall) -> Self {
+        Self { row, writes: Vec::new(), narrowings: Vec::new(), now, is_ordered: false }
     }
 
     pub(super) fn narrow(&mut self, reason: impl Into<String>) {
@@ -59,9 +70,9 @@ impl Plan {
         }
     }
 
-    /// Makes all writes so far essential.
-    pub(super) fn require(&mut self) {
-        self.essential = self.writes.len();
+    /// Makes all writes so far essential. The first one always is.
+    pub(crate) fn require(&mut self) {
+        self.writes.iter_mut().for_each(|write| write.is_essential = true);
     }
 
     /// A key that only this row has for this purpose.
@@ -69,24 +80,18 @@ impl Plan {
         key_of(format!("takeover {} {purpose}", self.row))
     }
 
-    /// A request id for a purpose. It is a UUID, because compaction can erase only the writes that have one.
+    /// The request id for a purpose, which is the same in every pass.
     pub(super) fn id(&self, purpose: &str) -> RequestId {
-        let [hash @ .., _, _, _, _, _, _] = self.key(purpose).0;
-        uuid::Builder::from_unix_timestamp_millis(self.began.0 / 1_000, &hash).into_uuid().into()
-    }
-
-    /// A request id that an import stores as it is, so that an alias can depend on it.
-    pub(super) fn lasting_id(&self, purpose: &str) -> RequestId {
-        derived_id("former", self.key(purpose))
+        replaceable_id(self.key(purpose))
     }
 
     /// A date that the cluster can keep. The clock of a server may have been ahead.
     pub(super) fn past(&self, date: Wall) -> Wall {
-        date.min(Wall(self.began.0.saturating_sub(1_000_000)))
+        date.min(Wall(self.now.0.saturating_sub(1_000_000)))
     }
 
-    /// Adds a request, which keeps its date if it has one.
-    pub(super) fn push(&mut self, owner: Owner, id: RequestId, op: Operation, at: Option<Wall>) -> &mut Write {
+    /// A request, which keeps its date if it has one.
+    pub(super) fn request(&self, owner: Owner, id: RequestId, op: Operation, at: Option<Wall>) -> FormerRequest {
         let dated = |write, at| Operation::Dated(Dated::from_parts(Hlc::at(self.past(at)), write).into());
         let op = match (op, at) {
             (Operation::Register(login), Some(at)) => dated(DatedWrite::Register(login), at),
@@ -94,7 +99,13 @@ impl Plan {
             (Operation::Revision(revision), Some(at)) => dated(DatedWrite::Revision(revision), at),
             (op, _) => op,
         };
-        self.writes.push_mut(Write { owner, id, op, evidence: None, undo: None })
+        FormerRequest { key: owner.unwrap_or_else(operator_key), id, op }
+    }
+
+    /// Adds such a request.
+    pub(super) fn push(&mut self, owner: Owner, id: RequestId, op: Operation, at: Option<Wall>) -> &mut Write {
+        let request = self.request(owner, id, op, at);
+        self.writes.push_mut(Write { request, edits: Vec::new(), is_essential: self.writes.is_empty() })
     }
 
     /// Adds the write of a record.
@@ -105,14 +116,11 @@ impl Plan {
         value: Value,
         at: Option<Wall>,
     ) -> &mut Write {
-        let user = owner.as_ref().map_or_else(operator_id, UserId::of);
-        let id = self.id(&format!("{user} {:?} {:?}", key.subject(collection), at.map(|at| at.0)));
-        let evidence = (value != Value::Off).then(|| Evidence::Record(user, collection, key.clone()));
+        let date = at.map_or(0, |at| at.0).to_be_bytes();
+        let parts = [self.row.as_bytes(), &[0], &date, &key.subject(collection)];
+        let id = replaceable_id(key_of(parts.concat()));
         let Ok(key) = key.try_map(|user| Ok::<_, std::convert::Infallible>(name_of(user)));
-
-        let write = self.push(owner, id, Operation::set(collection, key, value), at);
-        write.evidence = evidence;
-        write
+        self.push(owner, id, Operation::set(collection, key, value), at)
     }
 
     /// Adds the write of a record about its owner.

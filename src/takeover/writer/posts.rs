@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::media::alias_files;
-use super::plan::{Evidence, Plan, name_of};
-use super::remote_posts::{self, Relations};
-use super::state::{Account, Attention, KnownPoll, KnownPost, Skip, Writer};
+use super::plan::{Plan, name_of};
+use super::remote_posts;
+use super::state::{Account, Attention, KnownPoll, KnownPost, Relations, Skip, Writer};
 use super::text::{fit, fit_line};
 use crate::items::{self, Post, Version};
 use gaggle_base::id::{PostText, UserId};
@@ -67,24 +67,18 @@ struct Content {
 
 impl Writer {
     /// The post that another one refers to, if it was taken. Most posts come after those that they refer to.
-    fn referred(
-        &self,
-        plan: &mut Plan,
-        own: &str,
-        other: Option<&String>,
-    ) -> Result<Option<(PostId, KnownPost)>, Skip> {
+    fn referred(&self, own: &str, other: Option<&String>) -> Result<Option<(PostId, KnownPost)>, Skip> {
         let Some(other) = other.filter(|other| *other != own) else { return Ok(None) };
         let may_come = !self.has_all_posts && (other.len(), other.as_str()) > (own.len(), own);
         if may_come || self.waiting.contains(other) {
             return Err(Skip::Later);
         }
-        plan.level = plan.level.max(self.batch.levels.get(other).map_or(0, |level| level + 1));
         Ok(self.post(other).ok())
     }
 
     fn relations(&self, plan: &mut Plan, post: &Post, author: Account) -> Result<Relations, Skip> {
-        let parent = self.referred(plan, &post.id, post.parent.as_ref())?;
-        let quote = self.referred(plan, &post.id, post.quote.as_ref().map(|quote| &quote.post))?;
+        let parent = self.referred(&post.id, post.parent.as_ref())?;
+        let quote = self.referred(&post.id, post.quote.as_ref().map(|quote| &quote.post))?;
         if post.quote.is_some() && quote.is_none() {
             plan.narrow("the post that it quotes was not taken");
         }
@@ -103,7 +97,10 @@ impl Writer {
         // A remote reply keeps its date only if that follows its parent's.
         let earliest = parent.as_ref().filter(|_| post.remote.is_some()).map(|(_, known)| Wall(known.date.0 + 10));
         let date = plan.past(post.created).max(earliest.unwrap_or_default());
-        Ok(Relations { parent: parent.map(|(id, _)| id), quote: quote.map(|(id, _)| id), recipients, date })
+        let has_narrow_target = parent.iter().chain(&quote).any(|(_, known)| known.is_narrow);
+        plan.is_ordered = has_narrow_target;
+        let [parent, quote] = [parent, quote].map(|post| post.map(|(id, _)| id));
+        Ok(Relations { parent, quote, recipients, date, has_narrow_target })
     }
 
     fn content(&self, plan: &mut Plan, post: &Post, version: &Version, appendix: &str) -> Result<Content, Skip> {
@@ -175,8 +172,7 @@ impl Writer {
         let alias = Alias::Post.key(&post.id);
 
         let request = build!(NewPost { created: Some(Hlc::at(with.date)), former: Some(alias), ..request });
-        plan.push(Some(by.key), id.request.clone(), Operation::Post(request), None).evidence =
-            Some(Evidence::Post(alias));
+        let mut revisions = Vec::new();
         let mut at = with.date;
         for (number, version) in (1..).zip(edits) {
             let Content { text, presentation, attachments } = self.content(plan, post, version, &appendix)?;
@@ -189,10 +185,9 @@ impl Writer {
             });
             at = version.at.max(Wall(at.0 + 10));
             let op = Operation::Revision(Revision::from_parts(id.clone(), change));
-            let write = plan.push(Some(by.key), plan.id(&format!("edit {number}")), op, Some(at));
-            // Nobody may read an earlier version as the last one.
-            write.undo = (number == edits.len()).then(|| Operation::delete(id.clone()));
+            revisions.push(plan.request(Some(by.key), plan.id(&format!("edit {number}")), op, Some(at)));
         }
+        plan.push(Some(by.key), id.request.clone(), Operation::Post(request), None).edits = revisions;
 
         let mut aliased = BTreeSet::new();
         for media in versions.iter().flat_map(|version| &version.media).filter(|one| aliased.insert(&one.original.path))
@@ -207,9 +202,11 @@ impl Writer {
     pub(super) fn new_post(&mut self, plan: &mut Plan, post: &Post) -> Result<(), Skip> {
         let by = self.account(&post.by)?;
         let with = self.relations(plan, post, by)?;
-        let (id, poll) = match (&post.remote, self.actors.get(&by.user)) {
+        let (id, poll) = match (&post.remote, &self.actor(by.user)) {
             (None, None) => self.local_post(plan, post, by, &with)?,
-            (Some(remote), Some(author)) => remote_posts::write(plan, &self.base, author, post, remote, &with)?,
+            (Some(remote), Some(author)) => {
+                remote_posts::write(plan, (&self.base, self.began), author, post, remote, &with)?
+            }
             (_, _) => return Err("it is not on the server of its author".into()),
         };
 
@@ -231,9 +228,7 @@ impl Writer {
             self.add_message(key, with.recipients.iter().copied().chain([by.user]).collect());
         }
 
-        let remote = post.remote.as_ref().and_then(|_| remote_posts::key(&id));
-        self.posts.insert(key, KnownPost { author: by.user, remote, date: with.date, visibility: post.visibility });
-        self.batch.levels.insert(post.id.clone(), plan.level);
+        self.add_post(post, &id, by, &with);
         Ok(())
     }
 

@@ -22,6 +22,7 @@ fn number(plan: &Plan, created: Wall, purpose: &str) -> u64 {
 impl Writer {
     /// The timestamp that a post has got, which is its id in the API.
     pub(super) fn timestamp(&self, post: &str) -> Result<Hlc, Skip> {
+        self.post(post)?;
         self.batch.timestamps.get(post).copied().ok_or_else(|| Skip::Omitted(format!("the post {post} was not taken")))
     }
 

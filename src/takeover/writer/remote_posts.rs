@@ -2,8 +2,8 @@
 
 use serde_json::{Value as Json, json};
 
-use super::plan::{Evidence, Plan, name_of};
-use super::state::Skip;
+use super::plan::{Plan, name_of};
+use super::state::{Relations, Skip};
 use crate::items::{Media, Post, RemotePost, Version};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{Hlc, Wall};
@@ -13,23 +13,9 @@ use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteActor};
 use gaggle_client::v2::{Collection, NewPost, Operation, Poll, PostId, RecordKey, Value, Visibility};
 use gaggle_federation::Document;
-use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::federation::drafts::{self, Reception, References, Via};
-
-/// What a post refers to, as far as that was taken, and the date at which it is listed.
-pub(super) struct Relations {
-    pub(super) parent: Option<PostId>,
-    pub(super) quote: Option<PostId>,
-    /// Sorted.
-    pub(super) recipients: Vec<UserId>,
-    pub(super) date: Wall,
-}
-
-/// The hash of the URI of a remote post.
-pub(super) fn key(post: &PostId) -> Option<UserId> {
-    activity_id::parse(&post.request).map(|(_, key)| key)
-}
 
 fn attachment(media: &Media) -> Json {
     json!({
@@ -74,7 +60,7 @@ fn document(author: &str, post: &Post, remote: &RemotePost, version: &Version) -
 /// Writes what the inbox would write for a post, and returns its id and its poll.
 pub(super) fn write(
     plan: &mut Plan,
-    base: &str,
+    (base, began): (&str, Wall),
     (key, author): &(PublicKey, RemoteActor),
     post: &Post,
     remote: &RemotePost,
@@ -100,7 +86,7 @@ pub(super) fn write(
     };
     let stored_poll = poll.as_ref().map(lasting);
     presentation.unlisted = post.visibility == Visibility::Unlisted;
-    let federated = Federated { mentions: with.recipients.clone(), remote: Some(stored), fetched: Some(now) };
+    let federated = Federated { mentions: with.recipients.clone(), remote: Some(stored), fetched: Some(began) };
     let request = build!(NewPost {
         created: Some(Hlc::at(with.date)),
         reply_to: with.parent.clone(),
@@ -117,7 +103,7 @@ pub(super) fn write(
     for (part, bytes) in parts {
         plan.set(Some(*key), (Collection::RemotePart, RecordKey::Id(part)), Value::of(&bytes), None);
     }
-    plan.push(Some(*key), id.request.clone(), Operation::Post(request), None).evidence = Some(Evidence::Post(alias));
+    plan.push(Some(*key), id.request.clone(), Operation::Post(request), None);
     plan.require();
     if let Some((.., tally)) = &poll {
         plan.set(Some(*key), (Collection::RemoteTally, RecordKey::Post(id.clone())), Value::of(tally), None);

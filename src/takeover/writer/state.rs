@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::items::OldId;
+use crate::items::{OldId, Post};
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::former::former_post;
 use gaggle_client::v2::remote::RemoteActor;
-use gaggle_client::v2::{ConversationId, FileRef, PostId, Visibility, key_of};
-use gaggle_protocol::model::activity_id::Purpose;
+use gaggle_client::v2::{ConversationId, FileRef, PostId, Visibility, key_of, tagged};
+use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_web::push::Keys;
 
 /// Why a row gets no plan.
@@ -29,17 +30,31 @@ impl From<&str> for Skip {
 pub(super) struct Account {
     pub(super) key: PublicKey,
     pub(super) user: UserId,
+    /// Its index in [`Writer::users`].
+    number: u32,
     pub(super) is_locked: bool,
 }
 
 /// A post that has been planned. The writer keeps one of these for each, so it is small.
 #[derive(Clone, Copy)]
 pub(super) struct KnownPost {
-    pub(super) author: UserId,
-    /// The hash of its URI, if it is remote.
-    pub(super) remote: Option<UserId>,
+    /// The number of its author.
+    author: u32,
     pub(super) date: Wall,
     pub(super) visibility: Visibility,
+    /// Whether it may be hidden from somebody, so that the cluster needs it to admit a reply or a quote.
+    pub(super) is_narrow: bool,
+}
+
+/// What a post refers to, as far as that was taken, and the date at which it is listed.
+pub(super) struct Relations {
+    pub(super) parent: Option<PostId>,
+    pub(super) quote: Option<PostId>,
+    /// Sorted.
+    pub(super) recipients: Vec<UserId>,
+    pub(super) date: Wall,
+    /// Whether its parent or the post that it quotes [is narrow](KnownPost::is_narrow).
+    pub(super) has_narrow_target: bool,
 }
 
 /// A poll that has been planned.
@@ -66,8 +81,6 @@ pub(crate) struct Batch {
     pub(super) timestamps: BTreeMap<OldId, Hlc>,
     /// The cluster's time.
     pub(super) now: Wall,
-    /// The level of each post that this batch has planned.
-    pub(super) levels: BTreeMap<OldId, usize>,
 }
 
 impl Batch {
@@ -76,7 +89,7 @@ impl Batch {
         timestamps: BTreeMap<OldId, Hlc>,
         now: Wall,
     ) -> Self {
-        Self { files, timestamps, now, levels: BTreeMap::new() }
+        Self { files, timestamps, now }
     }
 }
 
@@ -87,6 +100,8 @@ pub(crate) struct Writer {
     /// The domains that make a handle local.
     pub(super) domains: Vec<String>,
     pub(super) push_keys: Option<Keys>,
+    /// When the first pass began. Remote posts count as fetched then, so that they are the same in every pass.
+    pub(super) began: Wall,
     pub(crate) batch: Batch,
     /// The posts that wait for a post that they refer to.
     pub(crate) waiting: BTreeSet<OldId>,
@@ -94,12 +109,17 @@ pub(crate) struct Writer {
     pub(crate) has_all_posts: bool,
     /// `None` for an account that was not taken.
     pub(super) accounts: BTreeMap<OldId, Option<Account>>,
-    /// The first key of each local account.
-    pub(super) members: BTreeMap<UserId, PublicKey>,
-    /// The remote accounts, without their keys and profiles.
-    pub(super) actors: BTreeMap<UserId, (PublicKey, RemoteActor)>,
-    /// By the hashes of their old ids, as are the next two.
-    pub(super) posts: BTreeMap<UserId, KnownPost>,
+    /// The first key and the name of each local account.
+    pub(super) members: BTreeMap<UserId, (PublicKey, String)>,
+    pub(super) staff: BTreeSet<UserId>,
+    /// The accounts that were taken, by their numbers.
+    users: Vec<UserId>,
+    /// The remote accounts, without their keys and profiles. Encoded, they take a third of the memory.
+    pub(super) actors: BTreeMap<UserId, (PublicKey, Box<[u8]>)>,
+    /// By the hashes of their old ids, as are the next three.
+    posts: BTreeMap<UserId, KnownPost>,
+    /// The hashes of the URIs of the remote posts.
+    remote_posts: BTreeMap<UserId, UserId>,
     pub(super) polls: BTreeMap<UserId, KnownPoll>,
     pub(super) messages: BTreeMap<UserId, ConversationId>,
     /// The conversations of each member.
@@ -107,8 +127,8 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    pub(crate) fn new(base: String, domains: Vec<String>, push_keys: Option<Keys>) -> Self {
-        Self { base, domains, push_keys, ..Self::default() }
+    pub(crate) fn new(base: String, domains: Vec<String>, push_keys: Option<Keys>, began: Wall) -> Self {
+        Self { base, domains, push_keys, began, ..Self::default() }
     }
 
     /// Whether an account was met before.
@@ -129,11 +149,36 @@ impl Writer {
         self.members.contains_key(&user)
     }
 
+    /// Remembers an account, which is not locked yet.
+    pub(super) fn add_account(&mut self, id: &str, key: PublicKey) -> &mut Account {
+        let user = UserId::of(&key);
+        let number = u32::try_from(self.users.len()).unwrap_or(u32::MAX);
+        self.users.push(user);
+        self.accounts.entry(id.to_owned()).or_default().insert(Account { key, user, number, is_locked: false })
+    }
+
+    /// The first key and the document of a remote account.
+    pub(super) fn actor(&self, user: UserId) -> Option<(PublicKey, RemoteActor)> {
+        let (key, actor) = self.actors.get(&user)?;
+        Some((*key, tagged::decode(actor).ok()?))
+    }
+
+    /// Remembers a post that has got this id in the cluster.
+    pub(super) fn add_post(&mut self, post: &Post, id: &PostId, by: Account, with: &Relations) {
+        let key = key_of(&post.id);
+        let is_narrow = post.visibility.is_restricted() || post.is_local_only || with.has_narrow_target;
+        self.posts
+            .insert(key, KnownPost { author: by.number, date: with.date, visibility: post.visibility, is_narrow });
+        self.remote_posts.extend(activity_id::parse(&id.request).map(|(_, uri)| (key, uri)));
+    }
+
     pub(super) fn post(&self, id: &str) -> Result<(PostId, KnownPost), Skip> {
         let find = || {
-            let known = *self.posts.get(&key_of(id))?;
-            let remote = known.remote.map(|key| PostId { author: known.author, request: Purpose::Activity.id(key) });
-            Some((remote.or_else(|| former_post(known.author, id))?, known))
+            let key = key_of(id);
+            let known = *self.posts.get(&key)?;
+            let author = *self.users.get(to_usize(known.author))?;
+            let remote = self.remote_posts.get(&key).map(|uri| PostId { author, request: Purpose::Activity.id(*uri) });
+            Some((remote.or_else(|| former_post(author, id))?, known))
         };
         find().ok_or_else(|| Skip::Omitted(format!("the post {id} was not taken")))
     }

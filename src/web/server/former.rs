@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::token::Token;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
@@ -32,7 +32,8 @@ pub(crate) enum State {
     #[default]
     Unknown,
     None,
-    Unfinished,
+    /// With the keys of the sessions that may read the copy.
+    Unfinished(Vec<PublicKey>),
     Finished(Arc<Finished>),
 }
 
@@ -96,11 +97,11 @@ impl Former {
         }
         let state = match site.and_then(|site| Some((site, site.takeover.clone()?))) {
             None => State::None,
-            Some((_, Takeover { finished: None, .. })) => State::Unfinished,
+            Some((_, Takeover { finished: None, viewers, .. })) => State::Unfinished(viewers.unwrap_or_default()),
             Some((site, takeover)) => {
                 // Reading many accounts can take longer than a request waits, and none may be routed without them.
                 if matches!(self.state(), State::Unknown) {
-                    self.advance(State::Unfinished);
+                    self.advance(State::Unfinished(Vec::new()));
                 }
                 let mut users = BTreeMap::new();
                 for account in client.records::<FormerAccount>().await? {

@@ -7,15 +7,18 @@ use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{Output, read_or_not};
-use crate::runner::{CliCommand, as_operator};
+use crate::output::{Output, bytes_text, read_or_not};
+use crate::runner::{CliCommand, as_operator, interruptible, on_one_thread};
 use crate::table::table_within;
-use gaggle_takeover::{Outcome, Summary, Tally, gotosocial, mastodon};
+use gaggle_base::topology::BackupTarget;
+use gaggle_takeover::{
+    Changes, Estimate, Media, Outcome, Pass, Reading, Source, Summary, Tally, check, gotosocial, mastodon,
+};
 
 /// Move a Mastodon or GoToSocial server into this new cluster, under the same domain
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Stop the server first. Its data is only read, and nothing is sent. An interrupted takeover can be run again.\n\nExamples:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production"
+    after_help = "Stop the server first, except for --check and --ahead. Its data is only read, and nothing is sent. An interrupted takeover can be run again.\n\nExamples:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production"
 )]
 pub(crate) struct Takeover {
     #[command(subcommand)]
@@ -36,7 +39,7 @@ enum Server {
         #[arg(long, value_name = "FILE")]
         config: Option<PathBuf>,
         #[command(flatten)]
-        files: Files,
+        options: Options,
     },
     /// Take over a Mastodon
     #[command(
@@ -50,43 +53,91 @@ enum Server {
         #[arg(long, value_name = "FILE")]
         env: PathBuf,
         #[command(flatten)]
-        files: Files,
+        options: Options,
     },
 }
 
 #[derive(Debug, Args)]
-struct Files {
-    /// The folder with its media files
-    #[arg(long, value_name = "FOLDER")]
+struct Options {
+    /// The folder with its media files, or their bucket: https://HOST/BUCKET[/PREFIX] or s3://BUCKET[/PREFIX]
+    #[arg(long, value_name = "FOLDER|URL")]
     media: PathBuf,
+    /// A file with the bucket's AWS variables; the environment's by default
+    #[arg(long, value_name = "FILE")]
+    s3_credentials: Option<PathBuf>,
+    #[command(flatten)]
+    mode: Mode,
+    /// Where passes remember what they have sent; the last one deletes it
+    #[arg(long, value_name = "FILE", default_value = "takeover-journal.sqlite")]
+    journal: PathBuf,
     /// Where to list each row that is narrowed or omitted
     #[arg(long, value_name = "FILE", default_value = "takeover-exceptions.txt")]
     exceptions: PathBuf,
 }
 
+#[derive(Debug, Args)]
+#[group(multiple = false)]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
+struct Mode {
+    /// Only report what would be taken and the disk space that it needs; this needs no cluster
+    #[arg(long)]
+    check: bool,
+    /// Copy while the server still runs; a later run sends only the differences
+    #[arg(long)]
+    ahead: bool,
+}
+
+impl Options {
+    fn media(&self) -> Result<Media, Failure> {
+        // The text is not quoted, because it may contain a password.
+        let location = match self.media.to_str() {
+            Some(text) => BackupTarget::parse(text, self.s3_credentials.clone()),
+            None => Some(BackupTarget::Folder(self.media.clone())),
+        };
+        let expected =
+            "--media must be a folder, https://HOST/BUCKET[/PREFIX] or s3://BUCKET[/PREFIX], without credentials";
+        let location = location.ok_or_else(|| Failure::usage(expected))?;
+        if self.s3_credentials.is_some() && matches!(location, BackupTarget::Folder(_)) {
+            return Err(Failure::usage("--s3-credentials needs the bucket's URL in --media"));
+        }
+        Ok(Media::open(&location)?)
+    }
+}
+
+impl Server {
+    async fn open(&self, reading: Reading, output: Output) -> Result<Source, Failure> {
+        let source = match self {
+            Self::Gotosocial { database, config, .. } => gotosocial::open(database, config.as_deref(), reading).await?,
+            Self::Mastodon { database, env, .. } => mastodon::open(database, env, reading).await?,
+        };
+        source.warning.iter().for_each(|warning| output.notice("warning", warning));
+        Ok(source)
+    }
+}
+
 impl CliCommand for Takeover {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        let (Server::Gotosocial { files, .. } | Server::Mastodon { files, .. }) = &self.server;
-        let Files { media, exceptions } = files;
-        if !media.is_dir() {
-            return Err(Failure::usage(format!("{} is not a folder", media.display())));
-        }
-        let topology = &context.topology()?;
+        let (Server::Gotosocial { options, .. } | Server::Mastodon { options, .. }) = &self.server;
+        let Options { mode, journal, exceptions, .. } = options;
+        let media = &options.media()?;
         let output = context.output;
+        if mode.check {
+            return on_one_thread(interruptible(async {
+                let source = self.server.open(Reading::Live, output).await?;
+                print_estimate(output, &check(&source, media, exceptions, &output).await?, exceptions)
+            }));
+        }
 
+        let topology = &context.topology()?;
+        let (pass, reading) = if mode.ahead { (Pass::Ahead, Reading::Live) } else { (Pass::Last, Reading::Snapshot) };
         as_operator(context, async |session| {
-            let source = &match &self.server {
-                Server::Gotosocial { database, config, .. } => gotosocial::open(database, config.as_deref()).await?,
-                Server::Mastodon { database, env, .. } => mastodon::open(database, env).await?,
-            };
-            source.warning.iter().for_each(|warning| output.notice("warning", warning));
-
+            let source = &self.server.open(reading, output).await?;
             let client = session.client();
-            match (gaggle_takeover::Takeover { source, media, topology, client, exceptions, reporter: &output })
-                .run()
-                .await?
-            {
-                Outcome::Finished(summary) => print(output, &summary, exceptions),
+            let reporter = &output;
+            let takeover =
+                gaggle_takeover::Takeover { pass, source, media, topology, client, journal, exceptions, reporter };
+            match takeover.run().await? {
+                Outcome::Passed(summary) => print_summary(output, pass, &summary, exceptions),
                 Outcome::FinishedEarlier => {
                     let text = "this cluster has finished its takeover already, so nothing was written";
                     read_or_not(output.print(json!({"finished": true, "written": false}), text))
@@ -96,18 +147,48 @@ impl CliCommand for Takeover {
     }
 }
 
-fn print(output: Output, Summary { tallies, settings }: &Summary, exceptions: &Path) -> Result<(), Failure> {
+/// The table of the rows and the list of the settings, as JSON and as lines. `verb` stands between a setting and its value.
+fn overview(tallies: &[Tally], settings: &[(&str, String)], verb: &str, exceptions: &Path) -> (Value, Vec<String>) {
     let row = |Tally { what, taken, narrowed, omitted }: &Tally| json!({"what": what, "read": taken + omitted, "taken": taken, "narrowed": narrowed, "omitted": omitted});
     let rows = Vec::from_iter(tallies.iter().map(row));
     let mut lines = vec![table_within(rows.clone(), None, &[]), String::new()];
-    lines.extend(settings.iter().map(|(key, value)| format!("{key} is now {value}")));
+    lines.extend(settings.iter().map(|(key, value)| format!("{key} {verb} {value}")));
     if tallies.iter().any(|tally| tally.narrowed + tally.omitted > 0) {
-        lines.push(format!("{} lists what was narrowed or omitted", exceptions.display()));
+        lines.push(format!("{} lists each row that is narrowed or omitted", exceptions.display()));
     }
-    lines.push("the takeover has finished, and the cluster serves the site".to_owned());
+    (json!({"rows": rows, "settings": Value::from_iter(settings.iter().cloned()), "exceptions": exceptions}), lines)
+}
 
-    let settings = Value::from_iter(settings.iter().cloned());
-    let value =
-        json!({"finished": true, "written": true, "rows": rows, "settings": settings, "exceptions": exceptions});
+fn print_estimate(output: Output, estimate: &Estimate, exceptions: &Path) -> Result<(), Failure> {
+    let Estimate { tallies, settings, writes, files, store_bytes, media_bytes, work_bytes } = estimate;
+    let (mut value, mut lines) = overview(tallies, settings, "would be", exceptions);
+    let [store, media, work] = [*store_bytes, *media_bytes, *work_bytes].map(bytes_text);
+    lines.extend([
+        format!("a takeover would send {writes} writes and {files} files"),
+        format!("each host needs about {store} for its store, and {media} for the files"),
+        format!("the command needs about {work} for its journal and temporary files"),
+    ]);
+
+    value["writes"] = json!(writes);
+    value["files"] = json!(files);
+    value["bytes"] = json!({"store": store_bytes, "media": media_bytes, "command": work_bytes});
+    read_or_not(output.print(value, &lines.join("\n")))
+}
+
+fn print_summary(output: Output, pass: Pass, summary: &Summary, exceptions: &Path) -> Result<(), Failure> {
+    let Summary { tallies, settings, changes: Changes { writes, erased, files }, links } = summary;
+    let (mut value, mut lines) = overview(tallies, settings, "is now", exceptions);
+    lines.push(format!("this pass sent {writes} writes and {files} files, and erased {erased} earlier writes"));
+    if pass == Pass::Last {
+        lines.push("the takeover has finished, and the cluster serves the site".to_owned());
+    } else {
+        lines.extend(links.iter().map(|(name, link)| format!("{name} can read the copy until the next pass: {link}")));
+        lines.push("the site stays closed until you stop the server, and run this without --ahead".to_owned());
+        value["links"] = Value::from_iter(links.iter().cloned());
+    }
+
+    value["finished"] = json!(pass == Pass::Last);
+    value["written"] = json!(true);
+    value["changes"] = json!({"writes": writes, "erased": erased, "files": files});
     read_or_not(output.print(value, &lines.join("\n")))
 }

@@ -73,8 +73,10 @@ impl CommandRequest {
             }
             return if is_remote_key(&self.key) { Ok(user) } else { Err(not_allowed()) };
         }
-        if matches!(*self.command.0, Action::ExpireRemote(..) | Action::AdvanceBulk(_) | Action::EndFollows(..))
-            && user != operator_id()
+        if matches!(
+            *self.command.0,
+            Action::ExpireRemote(..) | Action::AdvanceBulk(_) | Action::EndFollows(..) | Action::TakeOver(..)
+        ) && user != operator_id()
         {
             return Err(not_allowed());
         }

@@ -43,6 +43,8 @@ impl Writer<'_> {
             return self.advance_bulk(request, action);
         } else if let Action::EndFollows(account, suspended) = *request.command.0 {
             return self.end_follows(account, suspended);
+        } else if let Action::TakeOver(pass, batch) = &*request.command.0 {
+            return self.take_over(*pass, batch);
         } else if let Action::CheckpointInbox(stable) = *request.command.0 {
             return self.checkpoint_inbox(user, stable);
         } else {

@@ -107,6 +107,10 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
         Some((user, id, entries.first()?.timestamp(), payload?))
     };
     let mut erased = Vec::from_iter(commit.rows.take_erased().into_iter().filter_map(decode));
+    // A takeover erases a profile in order to replace it.
+    if erased.is_empty() || crate::social::former::is_unfinished(&commit.rows) {
+        return;
+    }
     // Only the last write of a record counts, and an actor names its parts.
     erased.sort_by_key(|(.., at, payload)| (part_key(payload).is_some(), Reverse(*at)));
     for (user, id, at, payload) in erased {

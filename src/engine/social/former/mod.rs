@@ -1,10 +1,14 @@
 //! The identities and aliases of a site that has [taken a server over](gaggle_protocol::model::former).
 
+use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::social::declaration::prelude::*;
-use crate::social::tables::remote;
-use gaggle_protocol::model::former::{FormerAccount, FormerKey, Takeover};
+use crate::social::tables::{posts, remote};
+use gaggle_protocol::model::former::{FormerAccount, FormerKey, FormerRequest, Takeover};
+use gaggle_protocol::model::payload::{Kind, Payload};
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::operation::Operation;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::FormerAccount, Id, typed::<FormerAccount>(), Operators, Cluster).flags(&[ConfiguresHosts]),
@@ -19,8 +23,28 @@ pub(crate) fn alias(rows: &dyn Rows, key: UserId) -> Option<String> {
 }
 
 /// Whether a takeover has begun and not finished. A job would then act on a part of the data.
-pub(crate) fn is_unfinished(rows: &dyn Rows) -> bool {
+pub fn is_unfinished(rows: &dyn Rows) -> bool {
     remote::site(rows).and_then(|site| site.takeover).is_some_and(|takeover| takeover.finished.is_none())
+}
+
+/// Rejects a batch unless its pass is the latest one of an unfinished takeover.
+pub(crate) fn check_pass(rows: &dyn Rows, pass: UserId) -> Result<(), Refusal> {
+    match remote::site(rows).and_then(|site| site.takeover) {
+        Some(takeover) if takeover.pass == pass && takeover.finished.is_none() => Ok(()),
+        Some(_) | None => Err(bad_request("this pass of the takeover is not the latest one")),
+    }
+}
+
+/// Fails unless the tables show the post or the record of an accepted request.
+pub(crate) fn check_effect(rows: &dyn Rows, FormerRequest { key, id, op }: &FormerRequest) -> Result<(), Refusal> {
+    let user = UserId::of(key);
+    let is_shown = if matches!(op, Operation::Post(_)) {
+        posts::find(rows, &PostId { author: user, request: id.clone() }).is_some()
+    } else {
+        let row = RequestRow::<Payload>::get(rows, user, id).filter(|row| row.kind == Kind::Record);
+        row.is_none_or(|row| row.with_payload(rows, user).payload.is_some())
+    };
+    if is_shown { Ok(()) } else { Err(bad_request(format!("the cluster has accepted {id}, but does not show it"))) }
 }
 
 /// Rejects a second takeover, which a command that was paused may try after another one has begun.

@@ -1,20 +1,30 @@
-//! The progress of a takeover.
+//! The progress of a takeover, and the batches of its passes.
 
 use super::*;
 use crate::service::commit::Write;
-use crate::service::testing::federation::{BASE, site};
+use crate::service::testing::federation::{BASE, current, site, snapshot_parts};
+use crate::service::testing::host::Host;
 use crate::social::context::AdmissionRules;
+use gaggle_base::id::PublicKey;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::federation::{FederationSite, SITE_KEY};
-use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::former::{FormerBatch, former_key, former_post, replaceable_id};
+use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::requests::command::Action;
 
 #[test]
 fn a_site_is_taken_over_only_once() {
     let mut host = site();
     host.write(Write::RaiseVersion(limits::VERSION_17));
     host.rules = AdmissionRules::of_import();
-    let first = Takeover { actor: FormerAccount::default(), source: UserId::NOBODY, began: Wall(1), finished: None };
+    let first = Takeover {
+        actor: FormerAccount::default(),
+        pass: UserId::NOBODY,
+        began: Wall(1),
+        finished: None,
+        viewers: None,
+    };
     let end = Takeover { finished: Some(Wall(3)), ..first.clone() };
     let second = Takeover { began: Wall(2), ..first.clone() };
 
@@ -24,4 +34,91 @@ fn a_site_is_taken_over_only_once() {
         host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), Value::of(&site)));
         assert_eq!([&first, &end, &second].map(|next| check_progress(&host.rows, next).is_ok()), admitted);
     }
+}
+
+/// A host on which a pass with the id of nobody has registered Ann.
+fn in_pass() -> Host {
+    let mut host = site();
+    host.write(Write::RaiseVersion(limits::VERSION_17));
+    host.rules = AdmissionRules::of_import();
+    let takeover = Takeover {
+        actor: FormerAccount::default(),
+        pass: UserId::NOBODY,
+        began: Wall(1),
+        finished: None,
+        viewers: None,
+    };
+    let site = FederationSite { url: BASE.to_owned(), key: vec![1], handle_domain: None, takeover: Some(takeover) };
+    host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), Value::of(&site)));
+    let op = Operation::register("former".parse().unwrap());
+    commit(&mut host, FormerBatch::Import(vec![FormerRequest { key: ann(), id: replaceable_id(UserId::NOBODY), op }]));
+    host
+}
+
+fn ann() -> PublicKey {
+    former_key("https://s.example/users/ann")
+}
+
+fn post() -> PostId {
+    former_post(UserId::of(&ann()), "1").unwrap()
+}
+
+fn commit(host: &mut Host, batch: FormerBatch) {
+    let outcome = host.perform(operator_key(), Action::TakeOver(UserId::NOBODY, batch)).unwrap().outcome;
+    assert_eq!(outcome.rejected.unwrap_or_default(), []);
+}
+
+fn import(text: &str) -> FormerBatch {
+    FormerBatch::Import(vec![FormerRequest {
+        key: ann(),
+        id: post().request,
+        op: Operation::post(text.parse().unwrap()),
+    }])
+}
+
+fn erasure(host: &Host) -> FormerBatch {
+    FormerBatch::Erase(vec![(post().author, post().request)], host.store_state().vector)
+}
+
+fn text(host: &Host) -> Option<String> {
+    Some(posts::PostRow::decode(&posts::find(&host.rows, &post())?.1)?.text.to_owned())
+}
+
+#[test]
+fn a_pass_replaces_a_post_at_every_host_although_its_erasure_arrives_twice() {
+    let mut host = in_pass();
+    commit(&mut host, import("first"));
+    let mut follower = current("b", Some(&host));
+    follower.pull(&host);
+    assert_eq!(text(&follower).unwrap(), "first");
+
+    let erasure = erasure(&host);
+    commit(&mut host, erasure.clone());
+    assert_eq!(text(&host), None);
+    commit(&mut host, import("second"));
+    commit(&mut host, erasure);
+
+    // One host gets the entries, and the other a snapshot, which it merges with the first version.
+    let mut lagging = current("c", Some(&follower));
+    lagging.pull(&follower);
+    lagging.apply(&snapshot_parts(&host));
+    follower.pull(&host);
+    assert_eq!([&host, &follower, &lagging].map(|host| text(host).unwrap()), ["second"; 3]);
+    assert_eq!([&follower, &lagging].map(|one| one.store_state().digest), [host.store_state().digest; 2]);
+}
+
+#[test]
+fn only_the_operators_send_a_batch_and_only_for_the_latest_pass() {
+    let mut host = in_pass();
+    commit(&mut host, import("first"));
+    let erasure = erasure(&host);
+    assert!(host.perform(ann(), Action::TakeOver(UserId::NOBODY, erasure.clone())).is_err());
+    assert!(host.perform(operator_key(), Action::TakeOver(operator_id(), erasure.clone())).is_err());
+    assert!(site().perform(operator_key(), Action::TakeOver(UserId::NOBODY, erasure.clone())).is_err());
+
+    let mut site = remote::site(&host.rows).unwrap();
+    site.takeover.as_mut().unwrap().finished = Some(Wall(2));
+    host.run_as_operator(Operation::set(Collection::FederationSite, RecordKey::Id(SITE_KEY), Value::of(&site)));
+    assert!(host.perform(operator_key(), Action::TakeOver(UserId::NOBODY, erasure)).is_err());
+    assert_eq!(text(&host).unwrap(), "first");
 }

@@ -46,7 +46,11 @@ pub(crate) type Nodes = Vec<(UserId, ExclusionNode)>;
 /// Puts the root into a restricted post or edit. Returns the operators' records that must be written before it.
 pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, Record)> {
     let mut nodes = Nodes::new();
-    let mut root = |audience: &Audience| build(cx.user, current(cx, audience), 0, &mut nodes);
+    let mut root = |audience: &Audience| {
+        // No host serves a takeover before it has all blocks, and a later pass may erase those that exist now.
+        let is_needed = !cx.is_import() || !crate::social::former::is_unfinished(cx.rows);
+        is_needed.then(|| build(cx.user, current(cx, audience), 0, &mut nodes))?
+    };
     match payload {
         _ if cx.version < capability::EXCLUSIONS => {}
         Payload::Post(post) => post.extension.audience.iter_mut().for_each(|one| one.exclusions = root(one)),

@@ -104,6 +104,10 @@ impl payload::Payload for Payload {
         activity_id::parse(id).is_some() || (kind == Kind::Record && Collection::of_key(subject).is_some_and(is_part))
     }
 
+    fn is_replaceable(id: &RequestId) -> bool {
+        gaggle_protocol::model::former::is_replaceable(id)
+    }
+
     fn may_have_erasable(rows: &dyn Rows) -> bool {
         remote::site_url(rows).is_some()
     }

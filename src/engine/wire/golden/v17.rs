@@ -4,11 +4,14 @@ use super::tagged::post_id;
 use super::{check, entry, sample, user};
 use crate::replica::entry::{Entry, encode};
 use gaggle_base::build;
-use gaggle_base::id::VersionVector;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{PublicKey, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{FederationQuery, FederationSite};
-use gaggle_protocol::model::former::{Alias, FormerAccount, FormerKey, Takeover, former_user};
+use gaggle_protocol::model::former::{
+    Alias, FormerAccount, FormerBatch, FormerKey, FormerRequest, Takeover, former_user, replaceable_id,
+};
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
@@ -17,6 +20,8 @@ use gaggle_protocol::model::posts::post::{Change, NewPost, Post, PostExtension};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::remote::FederatedView;
 use gaggle_protocol::model::requests::act::ActTerms;
+use gaggle_protocol::model::requests::command::{Action, Outcome};
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::response::PostDetails;
 use gaggle_protocol::model::text::{Markup, Syntax};
 use gaggle_protocol::model::users::access::Totp;
@@ -97,7 +102,7 @@ fn markdown_and_the_narrow_audiences_have_their_golden_bytes() {
 #[test]
 fn a_takeover_has_its_golden_bytes() {
     let actor = FormerAccount { uri: "u".into(), id: "1".into(), name: "N".into(), key_id: "k".into() };
-    let takeover = Some(Takeover { actor, source: user(), began: Wall(1), finished: Some(Wall(2)) });
+    let takeover = Some(Takeover { actor, pass: user(), began: Wall(1), finished: Some(Wall(2)), viewers: None });
     let former = Some(user());
     let samples = vec![
         sample(
@@ -117,4 +122,22 @@ fn a_takeover_has_its_golden_bytes() {
         ),
     ];
     check("wire-17-takeover.txt", samples);
+}
+
+#[test]
+fn the_passes_of_a_takeover_have_their_golden_bytes() {
+    let key = PublicKey([7; 32]);
+    let id = replaceable_id(user());
+    let request = FormerRequest { key, id: id.clone(), op: Operation::post("a".parse().unwrap()) };
+    let batch = |batch| Value::of(&Action::TakeOver(user(), batch));
+    let actor = FormerAccount::default();
+    let takeover = Takeover { actor, pass: user(), began: Wall(1), finished: None, viewers: Some(vec![key]) };
+    let rejected = Some(vec![(1, Refusal::new(ErrorCode::BadRequest, "no"))]);
+    let samples = vec![
+        sample("Takeover", Value::of(&takeover)),
+        sample("Import", batch(FormerBatch::Import(vec![request]))),
+        sample("Erase", batch(FormerBatch::Erase(vec![(user(), id)], VersionVector::new()))),
+        sample("Outcome", Value::of(&build!(Outcome { rejected, ..Outcome::default() }))),
+    ];
+    check("wire-17-passes.txt", samples);
 }

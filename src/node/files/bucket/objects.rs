@@ -1,4 +1,4 @@
-//! Objects under keys that the caller chooses, for automatic backups. All calls block.
+//! Objects under keys that the caller chooses, for automatic backups and takeovers. All calls block.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write};
@@ -60,6 +60,22 @@ impl Objects {
         let (bucket, key) = self.at(key);
         let part_bytes = to_usize(part_bytes(bytes_max));
         Upload { bucket, key, part_bytes, part: Vec::new(), multipart: None }
+    }
+
+    /// The size of an object. Fails with `NotFound` if there is none.
+    pub fn size(&self, key: &str) -> io::Result<u64> {
+        let (bucket, key) = self.at(key);
+        let measure = async move {
+            let client = bucket.client()?;
+            let head = async {
+                match client.head(&key).await {
+                    Err(object_store::Error::NotFound { .. }) => Ok(None),
+                    result => result.map(|found| Some(found.size)),
+                }
+            };
+            bucket.step(head).await
+        };
+        Ok(block_on_transfer_thread(measure)?.map_err(plain)?.ok_or(ErrorKind::NotFound)?)
     }
 
     /// Copies an object to `out`. Fails with `NotFound` if there is none.

@@ -14,6 +14,7 @@
 //! | checkpoint inbox | moves late notifications to the top, for a gateway only | the position to show |
 //! | delete account | deletes up to 128 posts, or the account once it has none | their number |
 //! | advance bulk action | applies or undoes it for 100 accounts, for operators only | whether more remain |
+//! | take over | imports or erases a batch of requests of an unfinished takeover, for operators only | the rejections |
 //! | sign up | stores the password and the registration, for a gateway only | |
 //! | write | performs up to 32 operations, except logins | |
 
@@ -24,6 +25,7 @@ use super::query::{PostsQuery, Query, Scope, Timeline};
 use super::response::QueryResponse;
 use crate::model::collection::Collection;
 use crate::model::federation::Received;
+use crate::model::former::FormerBatch;
 use crate::model::media::attachment::Attachment;
 use crate::model::media::files::MediaId;
 use crate::model::posts::post::{NewPost, PostId, Revision, Visibility};
@@ -111,6 +113,9 @@ pub enum Action {
     /// cluster version 15.
     #[n(184)]
     EndFollows(#[n(0)] gaggle_base::id::UserId, #[n(1)] Hlc),
+    /// Commits a batch of the takeover's pass with this id. Only for operators, since cluster version 17.
+    #[n(185)]
+    TakeOver(#[n(0)] gaggle_base::id::UserId, #[n(1)] FormerBatch),
 }
 
 /// A change of a filter's settings. Only the fields that differ are stored, so it undoes no concurrent change of another.
@@ -243,6 +248,10 @@ pub struct Outcome {
     #[n(240)]
     #[doc(hidden)]
     pub next: Option<Hlc>,
+    /// The requests of a takeover's batch that were rejected, by their indexes.
+    #[n(6)]
+    #[doc(hidden)]
+    pub rejected: Option<Vec<(usize, Refusal)>>,
 }
 
 impl Command {
@@ -276,7 +285,7 @@ impl Action {
             Self::Operations(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
             Self::Receive(_) | Self::AdvanceBulk(_) | Self::ExpireRemote(..) => Vec::new(),
-            Self::CheckpointInbox(_) | Self::EndFollows(..) => Vec::new(),
+            Self::CheckpointInbox(_) | Self::EndFollows(..) | Self::TakeOver(..) => Vec::new(),
         }
     }
 
@@ -305,7 +314,7 @@ impl Action {
     /// receives.
     pub fn is_exempt_from_quota(&self) -> bool {
         matches!(self, Self::DeleteAccount | Self::AdvanceBulk(_) | Self::ExpireRemote(..) | Self::CheckpointInbox(_))
-            || matches!(self, Self::EndFollows(..))
+            || matches!(self, Self::EndFollows(..) | Self::TakeOver(..))
             || matches!(self, Self::Operations(ops) if !ops.is_empty() && ops.iter().all(Operation::records_delivery))
             || matches!(self, Self::Moderate(_, ops) if ops.iter().all(Operation::is_exempt_from_quota))
     }

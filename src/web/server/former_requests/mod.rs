@@ -1,6 +1,7 @@
 //! Translates a request that may have a former server's path or ids, before it is routed.
 
 mod paths;
+mod rehearsal;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +37,7 @@ pub(crate) fn is_current(gateway: &Gateway, request: &Request) -> bool {
     match *gateway.former.state.borrow() {
         State::None => !may_lack_takeover(gateway, request),
         State::Unknown => needs_no_cluster(request.uri().path()),
-        State::Unfinished | State::Finished(_) => false,
+        State::Unfinished(_) | State::Finished(_) => false,
     }
 }
 
@@ -61,7 +62,7 @@ pub(crate) async fn translate(gateway: &Arc<Gateway>, request: Request) -> Trans
     let mut states = former.state.subscribe();
     let _ = tokio::time::timeout(LOAD_WAIT, states.wait_for(|state| !matches!(state, State::Unknown))).await;
     let is_doubtful = former.finished().is_none() && may_lack_takeover(gateway, &request);
-    if is_doubtful || matches!(former.state(), State::Unfinished) {
+    if is_doubtful || matches!(former.state(), State::Unfinished(_)) {
         // It may have arrived or finished since the last read.
         let _ = tokio::time::timeout(LOAD_WAIT, former.reload(&gateway.client())).await;
     }
@@ -69,7 +70,9 @@ pub(crate) async fn translate(gateway: &Arc<Gateway>, request: Request) -> Trans
     match former.state() {
         State::Unknown | State::None if is_doubtful && !former.is_ruled_out() => Translated::Response(moving_in()),
         State::Unknown | State::None => Translated::Request(request),
-        State::Unfinished => Translated::Response(moving_in()),
+        State::Unfinished(viewers) => {
+            rehearsal::admit(gateway, &viewers, request).unwrap_or_else(|| Translated::Response(moving_in()))
+        }
         State::Finished(site) => {
             of_site(gateway, site, request).await.unwrap_or_else(|error| Translated::Response(error.into_response()))
         }

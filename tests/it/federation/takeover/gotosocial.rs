@@ -9,7 +9,7 @@ use gaggle_federation::signature::encoding::pem_content;
 use gaggle_testkit::processes::app::text;
 
 /// A ULID of the day of [`DATE`].
-fn id(number: u64) -> String {
+pub(super) fn id(number: u64) -> String {
     format!("01HWSQ8ZR0{number:016}")
 }
 
@@ -158,5 +158,9 @@ pub(super) fn write(scene: &Scene) -> (Known, Connection) {
 
     let command = ["gotosocial", "--database", path.to_str().unwrap()].map(str::to_owned).to_vec();
     let key_id = format!("{}/users/ann/main-key", scene.base());
-    (Known { command, id, key_id, like, picture_id: id(31), picture: format!("/fileserver/{picture}") }, database)
+    let media = scene.media().to_str().unwrap().to_owned();
+    (
+        Known { command, media, id, key_id, like, picture_id: id(31), picture: format!("/fileserver/{picture}") },
+        database,
+    )
 }

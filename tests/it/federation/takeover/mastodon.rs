@@ -166,6 +166,7 @@ pub(super) async fn write(scene: &Scene, postgres: &Postgres) -> Known {
         command: ["mastodon", "--database", &postgres.address(), "--env", environment.to_str().unwrap()]
             .map(str::to_owned)
             .to_vec(),
+        media: scene.media().to_str().unwrap().to_owned(),
         id,
         key_id: format!("{ann}#rsa-1"),
         like: format!("{ann}#likes/44"),

@@ -2,6 +2,7 @@
 
 mod gotosocial;
 mod mastodon;
+mod passes;
 mod story;
 
 use data_encoding::BASE64;
@@ -28,13 +29,18 @@ impl Scene {
 
     fn command(&self, known: &Known) -> tokio::process::Command {
         let mut command = self.site.program(binary());
-        command.arg("takeover").args(&known.command).arg("--media").arg(self.media()).arg("--json");
+        command.arg("takeover").args(&known.command).arg("--media").arg(&known.media).arg("--json");
         command.arg("--exceptions").arg(self.site.path("exceptions.txt")).kill_on_drop(true);
+        command.current_dir(self.site.path(""));
         command
     }
 
     async fn take_over(&self, known: &Known) -> Ended {
-        gaggle_testkit::processes::cli::run(&mut self.command(known), "").await
+        self.take_over_with(known, &[]).await
+    }
+
+    async fn take_over_with(&self, known: &Known, options: &[&str]) -> Ended {
+        gaggle_testkit::processes::cli::run(self.command(known).args(options), "").await
     }
 
     /// An app with the old token of a member. The name of a visitor is empty.
@@ -209,10 +215,6 @@ async fn a_gotosocial_moves_in_although_the_first_run_is_killed() {
     first.kill().await.unwrap();
     let newcomer = scene.site.gaggle(&["login", "ann"], b"").await;
     assert!(newcomer.err.contains("the server that is moving in"), "{newcomer:?}");
-    change("UPDATE lists SET title = 'Another'");
-    let ended = scene.take_over(&known).await;
-    assert!(ended.err.contains("has changed since this takeover began"), "{ended:?}");
-    change("UPDATE lists SET title = 'Both'");
 
     let [main, log] = ["sqlite.db", "sqlite.db-wal"].map(|name| scene.site.path(name));
     let files = || [&main, &log].map(|path| blake3::hash(&std::fs::read(path).unwrap()));
@@ -237,5 +239,9 @@ async fn a_mastodon_moves_in() {
     std::fs::write(&path, environment.replace("the salt", "another salt")).unwrap();
     scene.check_stops(&known, "cannot be decrypted").await;
     std::fs::write(&path, environment).unwrap();
+    // A pass ahead reads without a snapshot, and a column of JSON may have line breaks.
+    let change = "ALTER TABLE media_attachments ALTER file_meta TYPE json USING E'{\\n}'::json";
+    database.batch_execute(change).await.unwrap();
+    scene.take_over_with(&known, &["--ahead"]).await.json();
     check_takeover(&mut scene, &known, &[]).await;
 }

@@ -41,6 +41,8 @@ pub(super) struct Scene {
 pub(super) struct Known {
     /// The command that takes it over.
     pub(super) command: Vec<String>,
+    /// Its folder or bucket of media.
+    pub(super) media: String,
     /// The id of the row with a number. Posts 1 to 7 are in [`super::posts`], and accounts 11 to 14 are Ann, Bob, Cat and Cy.
     pub(super) id: fn(u64) -> String,
     pub(super) key_id: String,

@@ -1,0 +1,248 @@
+//! Remembers in a file which writes and media files the cluster has, so that a later pass sends only the differences.
+//!
+//! A pass plans every row again, and looks each write up by its account and id. One with the same digest is *kept*. All
+//! other writes in the journal are *stale*: their rows have changed or vanished.
+//!
+//! A write is recorded before it is sent, and confirmed afterwards. One that is not confirmed may or may not be in the
+//! cluster, and is stale too. So the journal lists everything that a crash can have left there.
+
+use std::fs::OpenOptions;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use minicbor::{Decode, Encode};
+use rusqlite::{Connection, OptionalExtension as _, params};
+
+use crate::writer::plan::Write;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_client::v2::{FileRef, tagged};
+use gaggle_ops::error::Error;
+
+/// What marks an SQLite file as a journal, and the offset of that mark.
+const APPLICATION_ID: [u8; 4] = *b"GgTj";
+const APPLICATION_ID_AT: u64 = 68;
+/// The digest of a write that the cluster may lack. No other is even.
+const DISTRUSTED: i64 = 0;
+/// The writes that one step of [`Journal::find_stale`] reads.
+const SCAN_ROWS: usize = 50_000;
+
+const SCHEMA: &str = "
+    PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -32000; PRAGMA wal_autocheckpoint = 16000;
+    CREATE TABLE IF NOT EXISTS state (id INTEGER PRIMARY KEY, value BLOB);
+    CREATE TABLE IF NOT EXISTS writes (name BLOB PRIMARY KEY, digest INTEGER, number INTEGER, round INTEGER) WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS files (path TEXT PRIMARY KEY, file BLOB) WITHOUT ROWID;
+    CREATE TEMP TABLE stale (number INTEGER PRIMARY KEY, name BLOB);";
+
+/// A write's account and request id.
+pub(crate) type Name = (UserId, RequestId);
+
+/// A pass plans some tables, erases their stale writes, and sends the new ones. It then does the same for the others.
+#[derive(Clone, Copy)]
+pub(crate) enum Round {
+    First = 0,
+    AfterPosts = 1,
+}
+
+/// What the journal knows besides its writes and files.
+#[derive(Default, Encode, Decode)]
+pub(crate) struct State {
+    /// The pass that the cluster is known to have begun.
+    #[n(0)]
+    pub(crate) pass: Option<UserId>,
+    /// A later one, which it may have begun.
+    #[n(1)]
+    pub(crate) next_pass: Option<UserId>,
+    /// The keys of the settings that a pass has set.
+    #[n(2)]
+    pub(crate) settings: Vec<String>,
+    /// The number of the last recorded write, and of the last confirmed one.
+    #[n(3)]
+    recorded: usize,
+    #[n(4)]
+    confirmed: usize,
+}
+
+pub(crate) struct Journal {
+    path: PathBuf,
+    connection: Connection,
+    pub(crate) state: State,
+    /// One bit for each number: whether this pass has kept or recorded that write.
+    current: Vec<u8>,
+}
+
+fn key_of((user, id): &Name) -> Vec<u8> {
+    [&user.0, id.as_str().as_bytes()].concat()
+}
+
+fn name_of(key: &[u8]) -> Option<Name> {
+    let (user, id) = key.split_first_chunk()?;
+    Some((UserId(*user), std::str::from_utf8(id).ok()?.parse().ok()?))
+}
+
+fn digest_of(write: &Write) -> i64 {
+    let hash = blake3::hash(&tagged::encode(write));
+    i64::from_be_bytes(std::array::from_fn(|index| hash.as_bytes()[index])) | 1
+}
+
+fn failed(path: &Path, error: impl std::fmt::Display) -> Error {
+    Error::failed(format!("cannot use the journal {}: {error}", path.display()))
+}
+
+impl Journal {
+    /// Opens or creates the file, and locks it against other runs.
+    pub(crate) fn open(path: &Path) -> Result<Self, Error> {
+        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path);
+        let file = file.map_err(|error| failed(path, error))?;
+        let mut mark = [0; APPLICATION_ID.len()];
+        let is_own = file.read_exact_at(&mut mark, APPLICATION_ID_AT).is_ok() && mark == APPLICATION_ID;
+        if !is_own && !file.metadata().is_ok_and(|metadata| metadata.len() == 0) {
+            return Err(Error::invalid(format!("{} is not the journal of a takeover", path.display()))
+                .hint("choose another file with --journal"));
+        }
+        // Closing it later would release SQLite's lock.
+        drop(file);
+
+        let open = || {
+            let connection = Connection::open(path)?;
+            let id = i32::from_be_bytes(APPLICATION_ID);
+            connection
+                .execute_batch(&format!("PRAGMA locking_mode = EXCLUSIVE; PRAGMA application_id = {id}; {SCHEMA}"))?;
+            let state: Option<Vec<u8>> =
+                connection.query_row("SELECT value FROM state", [], |row| row.get(0)).optional()?;
+            connection.execute_batch("BEGIN")?;
+            Ok::<_, rusqlite::Error>((connection, state))
+        };
+        let (connection, state) = open().map_err(|error| failed(path, error).hint("is another run using it?"))?;
+        let state = state.map(|bytes| tagged::decode(&bytes)).transpose().map_err(|error| failed(path, error))?;
+        Ok(Self { path: path.to_owned(), connection, state: state.unwrap_or_default(), current: Vec::new() })
+    }
+
+    fn sql<T>(&self, work: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, Error> {
+        work(&self.connection).map_err(|error| failed(&self.path, error))
+    }
+
+    /// Makes all changes so far durable.
+    pub(crate) fn save(&self) -> Result<(), Error> {
+        self.sql(|connection| {
+            connection.execute("REPLACE INTO state VALUES (1, ?)", [tagged::encode(&self.state)])?;
+            connection.execute_batch("COMMIT; BEGIN")
+        })
+    }
+
+    /// Deletes the file. A failure only leaves a file that no run needs.
+    pub(crate) fn remove(self) {
+        drop(self.connection);
+        let _ = std::fs::remove_file(self.path);
+    }
+
+    /// Whether no pass has sent anything.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.state.recorded == 0
+    }
+
+    fn mark_current(&mut self, number: usize) {
+        self.current.resize(self.current.len().max(number / 8 + 1), 0);
+        self.current[number / 8] |= 1 << (number % 8);
+    }
+
+    fn is_current(&self, number: usize) -> bool {
+        self.current.get(number / 8).is_some_and(|byte| byte & 1 << (number % 8) != 0)
+    }
+
+    /// Keeps a write if the cluster has exactly that one, and returns whether it does.
+    pub(crate) fn keep(&mut self, write: &Write) -> Result<bool, Error> {
+        if self.state.confirmed == 0 {
+            return Ok(false);
+        }
+        let sql = "SELECT number FROM writes WHERE name = ? AND digest = ? AND number <= ?";
+        let parameters = params![key_of(&write.name()), digest_of(write), self.state.confirmed];
+        let number =
+            self.sql(|connection| connection.prepare_cached(sql)?.query_row(parameters, |row| row.get(0)).optional())?;
+        number.into_iter().for_each(|number| self.mark_current(number));
+        Ok(number.is_some())
+    }
+
+    /// Collects the stale writes of a round that has planned all its rows. It reads some after a key, and returns the key at
+    /// which to continue.
+    pub(crate) fn find_stale(&self, round: Round, after: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+        self.sql(|connection| {
+            let mut scan =
+                connection.prepare("SELECT name, number, round FROM writes WHERE name > ? ORDER BY name LIMIT ?")?;
+            let mut add = connection.prepare("INSERT INTO stale VALUES (?, ?)")?;
+            let mut rows = scan.query(params![after, SCAN_ROWS])?;
+            let mut last = None;
+            while let Some(row) = rows.next()? {
+                let name: Vec<u8> = row.get(0)?;
+                let number = row.get(1)?;
+                let is_due = row.get::<_, u8>(2)? == round as u8 || number > self.state.confirmed;
+                if is_due && !self.is_current(number) {
+                    add.execute(params![number, name])?;
+                }
+                last = Some(name);
+            }
+            Ok(last)
+        })
+    }
+
+    /// The first of those, in the order in which they were sent.
+    pub(crate) fn stale(&self, count: usize) -> Result<Vec<Name>, Error> {
+        let keys: Vec<Vec<u8>> = self.sql(|connection| {
+            let mut first = connection.prepare("SELECT name FROM stale ORDER BY number LIMIT ?")?;
+            first.query_map([count], |row| row.get(0))?.collect()
+        })?;
+        keys.iter().map(|key| name_of(key).ok_or_else(|| failed(&self.path, "it is damaged"))).collect()
+    }
+
+    /// Forgets the first stale writes, once the cluster has erased them.
+    pub(crate) fn forget_stale(&self, count: usize) -> Result<(), Error> {
+        self.sql(|connection| {
+            connection.execute_batch(&format!(
+                "DELETE FROM writes WHERE name IN (SELECT name FROM stale ORDER BY number LIMIT {count});
+                 DELETE FROM stale WHERE number IN (SELECT number FROM stale ORDER BY number LIMIT {count})"
+            ))
+        })
+    }
+
+    /// Durably records writes that are about to be sent. Of two with one name, the cluster keeps one, as this does.
+    /// Returns the number of the last one.
+    pub(crate) fn record<'a>(&mut self, writes: impl Iterator<Item = &'a Write>, round: Round) -> Result<usize, Error> {
+        for write in writes {
+            self.state.recorded += 1;
+            let parameters = params![key_of(&write.name()), digest_of(write), self.state.recorded, round as u8];
+            self.sql(|connection| {
+                connection.prepare_cached("INSERT OR IGNORE INTO writes VALUES (?, ?, ?, ?)")?.execute(parameters)
+            })?;
+            self.mark_current(self.state.recorded);
+        }
+        self.save().map(|()| self.state.recorded)
+    }
+
+    /// Notes that the cluster has the recorded writes up to a number.
+    pub(crate) fn confirm(&mut self, number: usize) {
+        self.state.confirmed = number;
+    }
+
+    /// Makes some writes stale for a later pass, because the cluster may lack them.
+    pub(crate) fn distrust(&self, names: &[Name]) -> Result<(), Error> {
+        self.sql(|connection| {
+            let mut update = connection.prepare_cached("UPDATE writes SET digest = ? WHERE name = ?")?;
+            names.iter().try_for_each(|name| update.execute(params![DISTRUSTED, key_of(name)]).map(drop))
+        })
+    }
+
+    /// The file that was copied from a path. Neither program changes a file without changing its path.
+    pub(crate) fn file(&self, path: &str) -> Result<Option<FileRef>, Error> {
+        let bytes: Option<Vec<u8>> = self.sql(|connection| {
+            let mut find = connection.prepare_cached("SELECT file FROM files WHERE path = ?")?;
+            find.query_row([path], |row| row.get(0)).optional()
+        })?;
+        bytes.map(|bytes| tagged::decode(&bytes)).transpose().map_err(|error| failed(&self.path, error))
+    }
+
+    pub(crate) fn add_file(&self, path: &str, file: &FileRef) -> Result<(), Error> {
+        let parameters = params![path, tagged::encode(file)];
+        self.sql(|connection| {
+            connection.prepare_cached("REPLACE INTO files VALUES (?, ?)")?.execute(parameters).map(drop)
+        })
+    }
+}
