@@ -1,18 +1,20 @@
 //! Sends the requests of a pass to the cluster in batches, and erases those of earlier passes.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::items::OldId;
 use crate::journal::Name;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::former::{Alias, FormerBatch, FormerRequest};
+use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Action, Client, Outcome, reads, tagged};
 use gaggle_client::{Barrier, ClientError};
 use gaggle_ops::error::Error;
+use gaggle_protocol::model::requests::takeover::{FormerBatch, FormerRequest};
 
 /// The most requests and bytes in one batch. A host commits nothing else meanwhile.
 pub(crate) const BATCH_REQUESTS_MAX: usize = 2_000;
@@ -42,6 +44,8 @@ pub(crate) struct Cluster<'a> {
     pub(crate) hosts: u32,
     /// The id of this pass.
     pub(crate) pass: UserId,
+    /// The entries that the cluster has acknowledged to it.
+    pub(crate) acknowledged: &'a RefCell<VersionVector>,
 }
 
 /// Repeats a call while its error may pass.
@@ -118,7 +122,9 @@ impl Cluster<'_> {
         };
         for _ in 0..ATTEMPTS {
             let (written, outcome) = patiently(attempt).await?;
-            if !written.is_some_and(|written| written.lacks_copies(self.hosts)) {
+            let Some(written) = written else { return Ok(outcome) };
+            if !written.lacks_copies(self.hosts) {
+                self.acknowledged.borrow_mut().raise(written.accepted.entry.origin, written.accepted.entry.seq);
                 return Ok(outcome);
             }
             tokio::time::sleep(PAUSE).await;

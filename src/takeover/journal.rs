@@ -14,7 +14,7 @@ use minicbor::{Decode, Encode};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
 use crate::writer::plan::Write;
-use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_client::v2::{FileRef, tagged};
 use gaggle_ops::error::Error;
 
@@ -55,6 +55,9 @@ pub(crate) struct State {
     /// The keys of the settings that a pass has set.
     #[n(2)]
     pub(crate) settings: Vec<String>,
+    /// The entries that the cluster has acknowledged. One that was restored from a backup may lack some.
+    #[n(5)]
+    pub(crate) entries: VersionVector,
     /// The number of the last recorded write, and of the last confirmed one.
     #[n(3)]
     recorded: usize,

@@ -70,7 +70,8 @@ impl Media {
         let name = name.to_owned();
         match spawn_blocking(move || read(&place, &name)).await? {
             Err(error) if matches!(*self.0, Place::Bucket(_)) && error.kind() != ErrorKind::NotFound => {
-                Err(Error::failed(format!("cannot read from the bucket: {error}")))
+                Err(Error::failed(format!("cannot read from the bucket: {error}"))
+                    .hint("check its URL, and that its key may read and list; then run this again"))
             }
             result => Ok(result.map_err(|error| error.to_string())),
         }

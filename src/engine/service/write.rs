@@ -28,6 +28,7 @@ use crate::social::auth::devices;
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::federation::{accounts, merges, orphans};
+use crate::social::former;
 use crate::social::implied::Implied;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
@@ -284,6 +285,7 @@ impl Writer<'_> {
         revealed.retain(|write| !gained.missed.contains(write));
         repair_notices::create(&mut self.commit, &[gained.missed, revealed].concat());
         accounts::restore(&mut self.commit);
+        former::spare(&self.commit.rows, &mut gained.conflicts);
         orphans::after_merge(&mut self.commit, &mut gained.conflicts);
         merges::after(&mut self.commit, &held, &gained.conflicts);
         sanctions::settle::after_merge(&mut self.commit, &held, &gained.conflicts);

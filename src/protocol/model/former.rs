@@ -7,15 +7,13 @@ use minicbor::{Decode, Encode};
 
 use super::key::key_of;
 use super::posts::post::PostId;
-use crate::model::requests::credentials::derived_id;
-use crate::model::requests::operation::Operation;
-use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_base::time::Wall;
 
 /// The first half of every [`former_key`].
 const KEY_MARK: [u8; 16] = *b"gaggle former\0\0\0";
 /// The start of the request ids of former posts, and of the other requests that a takeover can replace.
-const ID_PREFIX: &str = "was-";
+pub(crate) const ID_PREFIX: &str = "was-";
 /// What precedes the name or the number of an account in the path of its URI.
 const ACTOR_PREFIXES: [&str; 2] = ["/users/", "/ap/users/"];
 /// What follows the URI of an account in those of its posts.
@@ -39,32 +37,6 @@ pub struct Takeover {
     /// The keys of the sessions with which the staff can read the copy between two passes.
     #[n(4)]
     pub viewers: Option<Vec<PublicKey>>,
-}
-
-/// What a pass of an unfinished takeover commits in one transaction.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-#[cbor(map)]
-pub enum FormerBatch {
-    /// Imports requests in their order. Each is accepted or rejected on its own.
-    #[n(0)]
-    Import(#[n(0)] Vec<FormerRequest>),
-    /// Removes requests of earlier batches without a trace, so that their ids can be used again. A request that has an entry
-    /// beyond the vector stays, so a batch that arrives twice cannot remove what has replaced it.
-    #[n(1)]
-    Erase(#[n(0)] Vec<(UserId, RequestId)>, #[n(1)] VersionVector),
-}
-
-/// One imported request.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-#[cbor(map)]
-pub struct FormerRequest {
-    /// The first key of its account, or the key of an app or of the operators.
-    #[n(0)]
-    pub key: PublicKey,
-    #[n(1)]
-    pub id: RequestId,
-    #[n(2)]
-    pub op: Operation,
 }
 
 /// How the former server has published an account. The key of its record is the account's id.
@@ -120,16 +92,6 @@ pub fn former_user(uri: &str) -> UserId {
 pub fn former_post(author: UserId, id: &str) -> Option<PostId> {
     let request: RequestId = format!("{ID_PREFIX}{id}").parse().ok()?;
     Some(PostId { author, request }).filter(|post| former_id(post).is_some())
-}
-
-/// A request id that a later pass can erase.
-pub fn replaceable_id(hash: UserId) -> RequestId {
-    derived_id("was", hash)
-}
-
-/// Whether this is a [`replaceable_id`], or the id of a [`former_post`].
-pub fn is_replaceable(id: &RequestId) -> bool {
-    id.as_str().starts_with(ID_PREFIX)
 }
 
 /// The inverse of [`former_post`]. A user can choose such a request id too.

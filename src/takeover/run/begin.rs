@@ -14,6 +14,7 @@ use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::shared::{Change, Key};
+use gaggle_client::Barrier;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::former::Takeover;
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
@@ -113,6 +114,28 @@ pub(super) fn check_journal(journal: &Journal, path: &Path, earlier: Option<&Tak
     }
 }
 
+/// Rejects a cluster that lacks writes which the journal lists. The pass would never send or erase those.
+pub(super) async fn check_entries(client: &Client, journal: &Journal) -> Result<(), Error> {
+    patiently(async || client.wait_at(Barrier::HERE).await).await?;
+    if client.token().vector.covers(&journal.state.entries) {
+        return Ok(());
+    }
+    Err(Error::failed("this cluster lacks writes of an earlier pass")
+        .hint("start the hosts that are down; if the cluster was restored from a backup, start with a new one"))
+}
+
+/// Gives the takeover a new id for its pass, in the cluster and in the journal. An earlier copy of either then fits the other
+/// no longer.
+async fn advance(client: &Client, site: &Site, journal: &mut Journal, takeover: Takeover) -> Result<Takeover, Error> {
+    let pass = key_of(client.new_request_id().as_str());
+    journal.state.next_pass = Some(pass);
+    journal.save()?;
+    let takeover = Takeover { pass, ..takeover };
+    set_identity(client, site, &takeover).await?;
+    journal.state.pass = Some(pass);
+    journal.save().map(|()| takeover)
+}
+
 /// Gives the cluster the former server's identity, with the state of the takeover.
 async fn set_identity(client: &Client, site: &Site, takeover: &Takeover) -> Result<(), Error> {
     let identity = FederationSite {
@@ -163,14 +186,10 @@ pub(super) async fn start(
         check_empty(client).await?;
     }
 
-    let pass = key_of(client.new_request_id().as_str());
     let began = earlier.as_ref().map_or_else(|| client.cluster_time(), |earlier| earlier.began);
-    let takeover = Takeover { actor: site.actor.clone(), pass, began, finished: None, viewers: None };
     journal.state.pass = earlier.map(|earlier| earlier.pass);
-    journal.state.next_pass = Some(pass);
-    journal.save()?;
-    set_identity(client, site, &takeover).await?;
-    journal.state.pass = Some(pass);
+    let takeover = Takeover { actor: site.actor.clone(), pass: UserId::NOBODY, began, finished: None, viewers: None };
+    let takeover = advance(client, site, journal, takeover).await?;
 
     let names = || site.settings.iter().map(|(name, _)| (*name).to_owned());
     journal.state.settings.extend(names());
@@ -217,8 +236,8 @@ pub(super) async fn open_to_staff(
             links.push((name.to_owned(), format!("{}{VIEWER_LINK}{}", site.url, token.text())));
         }
     }
-    delivery.journal.save()?;
-    set_identity(delivery.cluster.client, site, &Takeover { viewers: Some(viewers), ..takeover }).await?;
+    let takeover = Takeover { viewers: Some(viewers), ..takeover };
+    advance(delivery.cluster.client, site, &mut delivery.journal, takeover).await?;
     Ok(links)
 }
 

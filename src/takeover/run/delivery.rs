@@ -222,6 +222,7 @@ impl<'a> Delivery<'a> {
         self.journal.distrust(&rejected)?;
         self.erase(&remains).await?;
         self.journal.confirm(last);
+        self.note_entries();
         Ok(verdicts)
     }
 
@@ -232,6 +233,13 @@ impl<'a> Delivery<'a> {
         // The source may get its earlier state back, and a pass after a crash must not rely on these writes then.
         self.journal.distrust(names)?;
         self.journal.save()?;
-        self.cluster.erase(names).await
+        self.cluster.erase(names).await?;
+        self.note_entries();
+        Ok(())
+    }
+
+    /// Notes in the journal which entries it relies on.
+    fn note_entries(&mut self) {
+        self.journal.state.entries.merge(&self.cluster.acknowledged.borrow());
     }
 }

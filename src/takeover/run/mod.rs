@@ -16,6 +16,7 @@ mod delivery;
 mod planning;
 mod survey;
 
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 pub use self::check::{Estimate, check};
@@ -100,6 +101,7 @@ impl Takeover<'_> {
         }
         let mut journal = Journal::open(self.journal)?;
         begin::check_journal(&journal, self.journal, earlier.as_ref())?;
+        begin::check_entries(client, &journal).await?;
         if earlier.is_none() {
             survey::read(source, media, reporter).await?;
         }
@@ -108,7 +110,7 @@ impl Takeover<'_> {
         reporter.progress("preparing the cluster");
         let takeover = begin::start(client, topology, &source.site, earlier, &mut journal).await?;
         let count = u32::try_from(topology.topology.hosts.len()).unwrap_or(u32::MAX);
-        let cluster = Cluster { client, hosts: count, pass: takeover.pass };
+        let cluster = Cluster { client, hosts: count, pass: takeover.pass, acknowledged: &RefCell::default() };
         let delivery = Delivery { cluster, media, hosts, journal, queue: Queue::new()?, changes: Changes::default() };
         let planner = Planner::new(source, reporter, begin::writer(&source.site, takeover.began), report);
 

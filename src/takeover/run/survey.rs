@@ -30,7 +30,7 @@ impl MediaCheck {
         match self.missing.first() {
             Some(example) if !self.has_a_file && self.missing.len() == FILES_TO_JUDGE => {
                 Err(Error::invalid("--media has none of the server's files, so nothing was written")
-                    .hint(format!("it must name the folder that has {example}")))
+                    .hint(format!("it must name the folder or the bucket that has {example}")))
             }
             Some(_) | None => Ok(()),
         }

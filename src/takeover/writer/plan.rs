@@ -4,9 +4,10 @@ use minicbor::{Decode, Encode};
 
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::v2::former::{Alias, FormerRequest, replaceable_id};
+use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, Dated, DatedWrite, Operation, RecordKey, Value, key_of};
 use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::requests::takeover::{FormerRequest, replaceable_id};
 
 /// Who writes: the first key of an account or the key of an app; `None` for the operators.
 pub(crate) type Owner = Option<PublicKey>;

@@ -15,12 +15,12 @@ use crate::social::context::AdmissionRules;
 use crate::social::former;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
-use gaggle_protocol::model::former::{FormerBatch, FormerRequest};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::model::requests::command::Outcome;
 use gaggle_protocol::model::requests::query::Scope;
+use gaggle_protocol::model::requests::takeover::{FormerBatch, FormerRequest};
 
 impl Writer<'_> {
     pub(super) fn take_over(&mut self, pass: UserId, batch: &FormerBatch) -> Result<Performed, Refusal> {

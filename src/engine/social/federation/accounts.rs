@@ -17,6 +17,7 @@ use crate::replica::commit::Commit;
 use crate::replica::keys;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
+use crate::social::former;
 use crate::social::posts::federated;
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::topic::Topic;
@@ -107,9 +108,9 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
         Some((user, id, entries.first()?.timestamp(), payload?))
     };
     let mut erased = Vec::from_iter(commit.rows.take_erased().into_iter().filter_map(decode));
-    // A takeover erases a profile in order to replace it.
-    if erased.is_empty() || crate::social::former::is_unfinished(&commit.rows) {
-        return;
+    // The profiles of a takeover never expire, so only a later pass erases one, and on purpose.
+    if let Some(era) = erased.first().and_then(|_| former::Era::load(&commit.rows)) {
+        erased.retain(|(_, id, at, _)| !era.has(&commit.rows, id, *at));
     }
     // Only the last write of a record counts, and an actor names its parts.
     erased.sort_by_key(|(.., at, payload)| (part_key(payload).is_some(), Reverse(*at)));

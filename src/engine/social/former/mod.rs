@@ -1,14 +1,19 @@
 //! The identities and aliases of a site that has [taken a server over](gaggle_protocol::model::former).
 
+use crate::replica::fork::Conflict;
+use crate::replica::keys::Timestamp;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
+use crate::social::dates;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::{posts, remote};
-use gaggle_protocol::model::former::{FormerAccount, FormerKey, FormerRequest, Takeover};
+use gaggle_base::id::RequestId;
+use gaggle_protocol::model::former::{FormerAccount, FormerKey, Takeover};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::takeover::{FormerRequest, is_replaceable};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::FormerAccount, Id, typed::<FormerAccount>(), Operators, Cluster).flags(&[ConfiguresHosts]),
@@ -25,6 +30,35 @@ pub(crate) fn alias(rows: &dyn Rows, key: UserId) -> Option<String> {
 /// Whether a takeover has begun and not finished. A job would then act on a part of the data.
 pub fn is_unfinished(rows: &dyn Rows) -> bool {
     remote::site(rows).and_then(|site| site.takeover).is_some_and(|takeover| takeover.finished.is_none())
+}
+
+/// Tells the writes of a site's takeover from later ones. A host may receive them long after the takeover has finished.
+pub(crate) struct Era(Takeover);
+
+impl Era {
+    /// `None` on a site that has taken nothing over.
+    pub(crate) fn load(rows: &dyn Rows) -> Option<Self> {
+        remote::site(rows)?.takeover.map(Self)
+    }
+
+    /// Whether the takeover has written the record or the registration with this id and timestamp.
+    pub(crate) fn has(&self, rows: &dyn Rows, id: &RequestId, at: Timestamp) -> bool {
+        is_replaceable(id) || self.0.finished.is_none_or(|end| dates::of(rows, at.hlc) <= end)
+    }
+}
+
+/// Removes the takeover's writes from those that a merge must check. They have old dates and arrive in any order, so they
+/// look like concurrent writes. But the former server has decided on them, and told other servers.
+pub(crate) fn spare(rows: &dyn Rows, conflicts: &mut Vec<Conflict>) {
+    let Some(era) = conflicts.first().and_then(|_| Era::load(rows)) else { return };
+    conflicts.retain(|one| {
+        let row = RequestRow::<Payload>::get(rows, one.user, &one.request);
+        let Some((kind, at)) = row.and_then(|row| Some((row.kind, row.entries.first()?.timestamp()))) else {
+            return false;
+        };
+        // A remote post that arrives later has an old date too.
+        (kind == Kind::Post && era.0.finished.is_some()) || !era.has(rows, &one.request, at)
+    });
 }
 
 /// Rejects a batch unless its pass is the latest one of an unfinished takeover.

@@ -105,7 +105,7 @@ impl payload::Payload for Payload {
     }
 
     fn is_replaceable(id: &RequestId) -> bool {
-        gaggle_protocol::model::former::is_replaceable(id)
+        gaggle_protocol::model::requests::takeover::is_replaceable(id)
     }
 
     fn may_have_erasable(rows: &dyn Rows) -> bool {

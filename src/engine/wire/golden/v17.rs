@@ -9,9 +9,7 @@ use gaggle_base::id::{PublicKey, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{FederationQuery, FederationSite};
-use gaggle_protocol::model::former::{
-    Alias, FormerAccount, FormerBatch, FormerKey, FormerRequest, Takeover, former_user, replaceable_id,
-};
+use gaggle_protocol::model::former::{Alias, FormerAccount, FormerKey, Takeover, former_user};
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
@@ -23,6 +21,7 @@ use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::{Action, Outcome};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::requests::takeover::{FormerBatch, FormerRequest, replaceable_id};
 use gaggle_protocol::model::text::{Markup, Syntax};
 use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::Profile;

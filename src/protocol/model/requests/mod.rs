@@ -17,5 +17,6 @@ mod query_class;
 pub mod response;
 pub mod standing_query;
 mod strikes;
+pub mod takeover;
 pub(crate) mod time_range;
 pub mod trend;

@@ -279,7 +279,7 @@ async fn only_the_staff_read_a_copy_and_only_until_the_next_pass() {
     block_in_place(|| {
         assert_eq!(ann.get(&link).status, 303);
         ann.get("/api/v1/timelines/home").is(200, "followers");
-        assert_eq!(ann.post("/api/v1/statuses", json!({"status": "no"})).status, 503);
+        ann.post("/api/v1/statuses", json!({"status": "no"})).is(403, "you can only read it");
         assert_eq!([stranger.get("/").status, stranger.get(&format!("{link}x")).status], [503, 503]);
         assert_eq!(scene.app("ann").ask("GET", "/api/v1/timelines/home", "").0, 503);
     });
@@ -339,4 +339,31 @@ async fn media_come_from_a_bucket() {
         let mut picture = scene.app("").agent.get(format!("{}{}", scene.base(), known.picture)).call().unwrap();
         assert_eq!(picture.body_mut().read_to_vec().unwrap(), PICTURE);
     });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_that_was_restored_to_the_middle_of_a_pass_is_rejected() {
+    let mut scene = Scene::start().await;
+    let (known, database) = block_in_place(|| gotosocial::write(&scene));
+    // A pipe in place of a file holds the pass up before it writes, and a table that vanishes stops it afterwards.
+    let pipe = scene.media().join("missing.png");
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    database.execute_batch("CREATE TABLE other (a)").unwrap();
+    let mut run = scene.command(&known).arg("--ahead").spawn().unwrap();
+    block_in_place(|| until(503, || scene.status()));
+
+    let backup = scene.site.path("backup");
+    let backup = backup.to_str().unwrap();
+    scene.site.gaggle(&["backup", "create", backup, "--json"], b"").await.json();
+    database.execute_batch("DROP TABLE other").unwrap();
+    block_in_place(|| std::fs::File::create(&pipe).unwrap());
+    assert_eq!(run.wait().await.unwrap().code(), Some(1));
+    std::fs::remove_file(pipe).unwrap();
+
+    scene.site.stop();
+    std::fs::remove_dir_all(scene.site.path("data")).unwrap();
+    scene.site.gaggle(&["backup", "restore", backup, "--host", "a", "--json"], b"").await.json();
+    scene.site.start().await;
+    let ended = scene.take_over(&known).await;
+    assert!(ended.err.contains("lacks writes of an earlier pass"), "{ended:?}");
 }
