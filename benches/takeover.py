@@ -1,4 +1,4 @@
-"""Takes a generated Mastodon over on the reference cluster: a check, a pass ahead, and the last pass after a change of 1 %.
+"""Takes a generated Mastodon over on the reference cluster: a check, a pass ahead, a change of 1 %, and the last pass.
 
     python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--kill-after SECONDS]
 
@@ -38,6 +38,12 @@ CALL add_posts(posts() + 1, posts() + 2 * members());
 CALL add_likes(160 * members() + 1, 160 * members() + members() * 4 / 5);
 CALL add_follows(40 * members() + 1, 40 * members() + members() / 5);
 VACUUM ANALYZE;
+"""
+# About 250 local posts that were deleted or edited, and 100 others.
+SAMPLE = """
+SELECT json_agg(json_build_array(id_of(n), author(n), s.text))
+FROM generate_series(4, posts() + 2 * members(), 4) n LEFT JOIN statuses s ON s.id = id_of(n)
+WHERE chance(n, 0) * members() < CASE WHEN s.id IS NULL OR s.edited_at IS NOT NULL THEN 500 ELSE 1 END
 """
 
 
@@ -123,7 +129,8 @@ def take_over(cluster: Cluster, address: str, *options: str) -> tuple[dict[str, 
     command = [cluster.binary, "--topology", "topology/lenss.toml", "takeover", "mastodon", "--json", *options]
     command += ["--database", address, "--env", "env", "--media", "media"]
     start = time.monotonic()
-    with subprocess.Popen(command, cwd=cluster.folder, env=environment(cluster.folder), stdout=subprocess.PIPE) as child:
+    env = environment(cluster.folder)
+    with subprocess.Popen(command, cwd=cluster.folder, env=env, stdout=subprocess.PIPE) as child:
         output = child.stdout.read() if child.stdout else b""
         _, status, usage = os.wait4(child.pid, 0)
     seconds = time.monotonic() - start
@@ -139,10 +146,7 @@ def megabytes(*paths: Path) -> str:
 
 def check_posts(cluster: Cluster, address: str) -> None:
     """Exits unless a sample of the posts has the texts of the final source, and the deleted ones are gone."""
-    sample = """SELECT json_agg(json_build_array(id_of(n), author(n), s.text)) FROM generate_series(4, posts() * 201 / 200, 4) n
-                LEFT JOIN statuses s ON s.id = id_of(n)
-                WHERE chance(n, 0) < CASE WHEN s.id IS NULL OR s.edited_at IS NOT NULL THEN 500 ELSE 1 END::float / members()"""
-    posts = json.loads(psql(address, sample))
+    posts = json.loads(psql(address, SAMPLE))
     for number, author, text in posts:
         try:
             found = cluster.request(f"/api/v1/statuses/{number}/source", token=f"token{author}")["text"]

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use tracing::Level;
@@ -22,6 +23,9 @@ use gaggle_client::v2::admin_model::Sanction;
 use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
 pub(crate) use gaggle_ops::clock::rfc3339;
 use gaggle_ops::clock::timestamp;
+
+/// Whether the last line of the terminal is a progress line, which a notice must clear first.
+static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
 
 /// What the build that the tests use says about itself.
 pub(crate) const UNOPTIMISED: Option<&str> = if cfg!(debug_assertions) {
@@ -225,6 +229,9 @@ impl Output {
 
     /// Like [`Self::notice`], with a level for the journal.
     pub(crate) fn notice_at(self, level: Level, code: &str, message: &str) {
+        if SHOWS_PROGRESS.load(Ordering::Relaxed) {
+            self.progress("");
+        }
         self.error_line(level, json!({"notice": code, "message": message}), &format!("gaggle: {}", escape(message)));
     }
 
@@ -238,6 +245,7 @@ impl Output {
     /// Replaces the progress line on a terminal. An empty text clears it.
     pub(crate) fn progress(self, text: &str) {
         if !self.is_json() && std::io::stderr().is_terminal() && knows_screens() {
+            SHOWS_PROGRESS.store(!text.is_empty(), Ordering::Relaxed);
             let _ = write!(std::io::stderr().lock(), "\r\u{1b}[K{}", escape(text));
         }
     }

@@ -85,6 +85,9 @@ impl Site {
 
     /// [`Self::of`], after a short wait if federation has only just been turned on.
     pub async fn when_ready(gateway: &Arc<Gateway>) -> Option<Self> {
+        if gateway.former.is_unfinished() {
+            return None;
+        }
         let _ = tokio::time::timeout(READY_WAIT, gateway.federation.as_ref()?.wait_until_loaded()).await;
         Self::of(gateway)
     }

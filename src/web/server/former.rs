@@ -65,6 +65,10 @@ impl Former {
         if let State::Finished(finished) = self.state() { Some(finished) } else { None }
     }
 
+    pub(crate) fn is_unfinished(&self) -> bool {
+        matches!(*self.state.borrow(), State::Unfinished(_))
+    }
+
     pub(super) fn is_ruled_out(&self) -> bool {
         self.is_ruled_out.load(Ordering::Relaxed)
     }

@@ -62,7 +62,7 @@ pub(crate) async fn translate(gateway: &Arc<Gateway>, request: Request) -> Trans
     let mut states = former.state.subscribe();
     let _ = tokio::time::timeout(LOAD_WAIT, states.wait_for(|state| !matches!(state, State::Unknown))).await;
     let is_doubtful = former.finished().is_none() && may_lack_takeover(gateway, &request);
-    if is_doubtful || matches!(former.state(), State::Unfinished(_)) {
+    if is_doubtful || former.is_unfinished() {
         // It may have arrived or finished since the last read.
         let _ = tokio::time::timeout(LOAD_WAIT, former.reload(&gateway.client())).await;
     }
@@ -70,9 +70,12 @@ pub(crate) async fn translate(gateway: &Arc<Gateway>, request: Request) -> Trans
     match former.state() {
         State::Unknown | State::None if is_doubtful && !former.is_ruled_out() => Translated::Response(moving_in()),
         State::Unknown | State::None => Translated::Request(request),
-        State::Unfinished(viewers) => {
-            rehearsal::admit(gateway, &viewers, request).unwrap_or_else(|| Translated::Response(moving_in()))
-        }
+        State::Unfinished(viewers) => match rehearsal::open_link(gateway, &viewers, &request) {
+            Some(response) => Translated::Response(response),
+            None if !rehearsal::is_of_viewer(gateway, &viewers, &request) => Translated::Response(moving_in()),
+            None if request.method().is_safe() => Translated::Request(request),
+            None => Translated::Response(rehearsal::read_only()),
+        },
         State::Finished(site) => {
             of_site(gateway, site, request).await.unwrap_or_else(|error| Translated::Response(error.into_response()))
         }
