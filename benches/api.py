@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from replay import replay
-from servers import Cluster, Server, Snac, run, start_cluster, start_snac, wait_until
+from servers import POST, Cluster, Server, Snac, run, start_cluster, start_snac, wait_until
 
 CLIENTS = 64
 FOLLOWED = 20
@@ -36,10 +36,11 @@ REQUESTS = {
     "timeline": f'"GET", "{HOME}", {{Authorization = token}}',
     "post": """"POST", "/api/v1/statuses", {
     Authorization = token, ["Content-Type"] = "application/x-www-form-urlencoded", ["Idempotency-Key"] = run .. n
-  }, string.format("status=%s%050d", run, n)""",
+  }, text""",
 }
 WRK_SCRIPT = """
 tokens, run, n = {{{tokens}}}, "{run:020}", 0
+text = "status={text}"
 request = function()
   n = n + 1
   local token = tokens[n % #tokens + 1]
@@ -58,7 +59,7 @@ class Site:
     tokens: list[str]
 
     def post_as(self, user: int) -> None:
-        self.server.request("/api/v1/statuses", {"status": f"{user:070}"}, self.tokens[user])
+        self.server.request("/api/v1/statuses", {"status": POST}, self.tokens[user])
 
     def wait_for_timelines(self) -> None:
         for token in self.tokens:
@@ -67,7 +68,7 @@ class Site:
     def wrk(self, workload: str, seconds: int) -> tuple[int, float]:
         """Returns the number of responses, and their rate."""
         tokens = ", ".join(f'"Bearer {token}"' for token in self.tokens)
-        lua = WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), request=REQUESTS[workload])
+        lua = WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), text=POST.replace(" ", "+"), request=REQUESTS[workload])
         return self.run_script(lua, seconds)
 
     def run_script(self, lua: str, seconds: int) -> tuple[int, float]:

@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from servers import Cluster, read_words, sign_up, start_cluster
+from servers import POST, Cluster, read_words, sign_up, start_cluster
 
 REQUESTS = {
     "status": "GET statuses/{post}",
@@ -93,7 +93,7 @@ class Site:
 
 def populate(cluster: Cluster) -> Site:
     def write(user: int, form: dict[str, str]) -> str:
-        return cluster.request("/api/v1/statuses", {"status": f"{user:070}"} | form, tokens[user % USERS])["id"]
+        return cluster.request("/api/v1/statuses", {"status": POST} | form, tokens[user % USERS])["id"]
 
     def befriend(user: int) -> None:
         for other in {*range(POPULAR), (user + 1) % USERS} - {user}:

@@ -18,6 +18,8 @@ from pathlib import Path
 from typing import Any
 
 APP = {"client_name": "bench", "redirect_uris": "urn:ietf:wg:oauth:2.0:oob", "scopes": "read write"}
+# A post of 70 bytes. Digits would look like a telephone number to the detector of spam waves.
+POST = "The geese are back on the lake, and louder than they were a month ago."
 # snac2 delivers to itself over HTTP, and stalls when all of its threads wait for that. This is the most that it allows.
 SNAC_THREADS = 256
 # Below the kernel's ephemeral range, where a client socket could take the port of a process that has yet to start.

@@ -145,7 +145,7 @@ async fn mixed(
         upkeep::back_up(cluster, start(cluster, half_rate), report).await?;
     }
     if options.upkeep.contains(&Task::Failover) {
-        for host in 0..HOSTS.len() {
+        for host in (0..HOSTS.len()).cycle().take(options.kills) {
             let load = start(cluster, half_rate);
             upkeep::kill_primary(cluster, host).await?;
             report.phase("primary kill", cluster, load.end_in(duration / 2)).await?;

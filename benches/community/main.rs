@@ -61,6 +61,9 @@ struct Options {
     /// What else to measure, at half the rate that the cluster has reached.
     #[arg(long, value_enum, value_delimiter = ',', conflicts_with_all = ["costs", "quick"])]
     upkeep: Vec<upkeep::Task>,
+    /// How many primaries the task `failover` kills.
+    #[arg(long, default_value_t = 9, requires = "upkeep")]
+    kills: usize,
     /// Only time the tasks of --upkeep, without any load.
     #[arg(long, requires = "upkeep")]
     idle: bool,

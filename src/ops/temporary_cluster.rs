@@ -223,6 +223,10 @@ impl Cluster {
         Ok(())
     }
 
+    pub(super) fn supervisor(&self) -> &Supervisor {
+        &self.supervisor
+    }
+
     /// Sends a signal to some processes.
     pub(super) async fn signal(&mut self, ids: &[ProcessId], signal: Signal) -> Result<(), Error> {
         if signal == Signal::KILL {

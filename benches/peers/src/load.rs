@@ -15,6 +15,8 @@ use tokio::task::JoinSet;
 
 use crate::Workload;
 
+/// The words of posts. Digits would look like a wallet's address to Gaggle's detector of spam waves.
+const WORDS: [&str; 8] = ["bird", "dawn", "gull", "lake", "nest", "pond", "reed", "swan"];
 /// How many others each person has joined, and how unequally.
 const JOINED: usize = 20;
 const ZIPF_EXPONENT: f64 = 0.75;
@@ -103,7 +105,8 @@ impl<C: Connection> Client<C> {
 
     /// 70 bytes.
     async fn post(&mut self, place: usize) -> Result<()> {
-        let text = format!("{:070x}", self.random.random::<u64>());
+        let words: Vec<&str> = (0..14).map(|_| WORDS[self.random.random_range(0..WORDS.len())]).collect();
+        let text = words.join(" ") + ".";
         self.connection.post(self.people[place].0, text).await
     }
 

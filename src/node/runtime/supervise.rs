@@ -11,11 +11,11 @@ mod messages;
 use std::path::PathBuf;
 
 use rustix::process::Signal;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use children::Children;
-use control::SignalRequest;
 pub use control::{ChildEvent, UpOptions};
+use control::{Restarts, SignalRequest};
 use gaggle_base::id::ProcessId;
 
 pub(crate) use messages::{ChildMessage, PARENT};
@@ -28,6 +28,7 @@ const EVENTS_WAITING_MAX: usize = 4_096;
 pub struct Supervisor {
     stop: oneshot::Sender<()>,
     signals: mpsc::Sender<SignalRequest>,
+    restarts: watch::Sender<Restarts>,
     stopped: oneshot::Receiver<()>,
 }
 
@@ -42,13 +43,18 @@ impl Supervisor {
         let (events, inbox) = mpsc::channel(EVENTS_WAITING_MAX);
         let (stop, stop_wanted) = oneshot::channel();
         let (signals, signals_wanted) = mpsc::channel(1);
+        let (restarts, restarts_wanted) = watch::channel(Restarts::Allowed);
         let (done, stopped) = oneshot::channel();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         std::thread::Builder::new().name("supervisor".into()).spawn(move || {
-            runtime.block_on(Children::new(program, &options, events).run(stop_wanted, signals_wanted));
+            runtime.block_on(Children::new(program, &options, events).run(
+                stop_wanted,
+                signals_wanted,
+                restarts_wanted,
+            ));
             let _ = done.send(());
         })?;
-        Ok((Self { stop, signals, stopped }, inbox))
+        Ok((Self { stop, signals, restarts, stopped }, inbox))
     }
 
     /// Sends a signal to some children. It uses the pidfd from each child's start, so it cannot reach another process.
@@ -58,6 +64,18 @@ impl Supervisor {
         let gone = || std::io::Error::other("the supervisor has exited");
         self.signals.send(SignalRequest { ids, signal, sent }).await.map_err(|_| gone())?;
         done.await.map_err(|_| gone())?
+    }
+
+    /// Starts no child until [`Self::allow_restarts`] is called.
+    #[doc(hidden)]
+    pub fn hold_restarts(&self) {
+        self.restarts.send_replace(Restarts::Held);
+    }
+
+    /// Starts the children that have become due while restarts were held, and later ones as usual.
+    #[doc(hidden)]
+    pub fn allow_restarts(&self) {
+        self.restarts.send_replace(Restarts::Allowed);
     }
 
     /// Stops all children, and kills those that take longer than three seconds.

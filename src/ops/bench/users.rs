@@ -23,6 +23,11 @@ const FOLLOWED: usize = 20;
 const ZIPF_EXPONENT: f64 = 0.75;
 /// Users that are set up concurrently, so that their writes share syncs.
 const PREPARED_AT_ONCE: usize = 512;
+/// The words of posts.
+const WORDS: [&str; 16] = [
+    "bird", "calm", "dawn", "east", "fish", "gull", "hill", "lake", "mist", "nest", "pond", "rain", "reed", "swan",
+    "wind", "wing",
+];
 
 /// The state that all users of a benchmark share.
 #[derive(Debug)]
@@ -163,6 +168,13 @@ impl Population {
     }
 }
 
+/// A text of 70 bytes, with a word for each hexadecimal digit of a number. Digits would look like a wallet's address, and
+/// the detector of spam waves would then do work that ordinary posts do not cause.
+fn sentence(number: u64) -> String {
+    let words: Vec<&str> = (0..14).map(|place| WORDS[(number >> (4 * place) & 15) as usize]).collect();
+    words.join(" ") + "."
+}
+
 /// A random public key. It never authenticates a connection, so it needs no private key.
 fn new_key(random: &mut ChaCha8Rng) -> PublicKey {
     let mut key = [0; 32];
@@ -232,7 +244,7 @@ impl User {
 
     /// Posts 70 bytes.
     pub(super) async fn post(&self, number: u64) -> Result<Written, ClientError> {
-        self.client.post(&format!("{number:070x}")).ack(self.population.ack).await
+        self.client.post(&sentence(number)).ack(self.population.ack).await
     }
 
     /// Reads the newest 20 posts of the user's timeline.
@@ -264,7 +276,7 @@ impl User {
     /// Posts 70 bytes, and waits until the stream on the other host delivers the post.
     pub(super) async fn post_live(&mut self, number: u64) -> Result<Written, ClientError> {
         let id = self.client.new_request_id();
-        let text = format!("{number:070x}");
+        let text = sentence(number);
         let (_, live) = self.live.as_mut().ok_or(ClientError::Closed)?;
         let shown = async {
             while let Some(item) = live.next().await {

@@ -68,14 +68,23 @@ pub async fn run(cluster: &mut Cluster, plan: &Plan, reporter: &dyn Reporter) ->
         load.wait_for_acks().await?;
         let status = cluster.wait_busy().await?;
         let targets = targets(plan.fault, &status, turn);
+
+        // Here all hosts share one machine, so a restart would take CPU time from the survivors. It waits until the
+        // pause is measured, unless nothing survives.
+        if targets.len() < cluster.file().topology.processes().count() {
+            cluster.supervisor().hold_restarts();
+        }
         load.reset_pauses();
         let started = now();
         inject(cluster, plan.fault, &targets).await?;
-        cluster.wait_healthy().await?;
-        recoveries.record(started.elapsed());
         // A pause is recorded only when it ends.
         load.wait_for_acks().await?;
         let each = load.pauses();
+
+        cluster.supervisor().allow_restarts();
+        cluster.wait_healthy().await?;
+        recoveries.record(started.elapsed());
+
         let longest = each.iter().copied().max().unwrap_or_default();
         pauses.record(longest);
         each.into_iter().for_each(|pause| client_pauses.record(pause));

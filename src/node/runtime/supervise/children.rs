@@ -14,10 +14,10 @@ use std::time::Duration;
 use rustix::process::Signal;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, ChildStdin, Command};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use super::control::{ChildEvent, SignalRequest, UpOptions};
+use super::control::{ChildEvent, Restarts, SignalRequest, UpOptions};
 use super::messages::{ChildMessage, PARENT};
 use crate::runtime::clock::Clock;
 use crate::runtime::pids::{OsProcess, ProcessHandle};
@@ -149,14 +149,18 @@ impl Children {
     }
 
     /// Runs the children until `stop` says so or is dropped. Then it stops all of them.
-    pub(super) async fn run(mut self, mut stop: oneshot::Receiver<()>, mut signals: mpsc::Receiver<SignalRequest>) {
+    pub(super) async fn run(
+        mut self,
+        mut stop: oneshot::Receiver<()>,
+        mut signals: mpsc::Receiver<SignalRequest>,
+        mut restarts: watch::Receiver<Restarts>,
+    ) {
         loop {
-            self.start_due();
-            let due = self.children.values().filter_map(|state| match state.stage {
-                Stage::Due(at) | Stage::Removed(at) => Some(at),
-                Stage::Starting | Stage::Running => None,
-            });
-            let next = due.min();
+            let mut next = None;
+            if *restarts.borrow_and_update() == Restarts::Allowed {
+                self.start_due();
+                next = self.next_due();
+            }
             tokio::select! {
                 asked = &mut stop => {
                     if asked.is_err() {
@@ -165,6 +169,7 @@ impl Children {
                     break;
                 }
                 () = sleep_until(next) => {}
+                Ok(()) = restarts.changed() => {}
                 Some(request) = signals.recv() => {
                     // The caller may have been cancelled meanwhile.
                     let _ = request.sent.send(self.signal_some(&request.ids, request.signal));
@@ -173,6 +178,14 @@ impl Children {
             }
         }
         self.stop_all().await;
+    }
+
+    fn next_due(&self) -> Option<Instant> {
+        let due = self.children.values().filter_map(|state| match state.stage {
+            Stage::Due(at) | Stage::Removed(at) => Some(at),
+            Stage::Starting | Stage::Running => None,
+        });
+        due.min()
     }
 
     /// Starts the children that are due.

@@ -77,3 +77,10 @@ pub(super) struct SignalRequest {
     /// Receives the result.
     pub(super) sent: oneshot::Sender<std::io::Result<()>>,
 }
+
+/// Whether children that are due are started.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Restarts {
+    Allowed,
+    Held,
+}

@@ -63,6 +63,20 @@ async fn a_dead_child_is_started_again_and_stop_ends_all() {
 }
 
 #[tokio::test]
+async fn a_dead_child_is_not_started_while_restarts_are_held() {
+    let folder = tempfile::tempdir().unwrap();
+    let (supervisor, mut events) = start(folder.path(), "");
+    assert_eq!(take(&mut events, 2).await, ["W1 started", "W2 started"]);
+    supervisor.hold_restarts();
+    supervisor.signal(vec!["W1".parse().unwrap()], Signal::KILL).await.unwrap();
+    assert_eq!(take(&mut events, 2).await, ["W1 died: signal: 9 (SIGKILL)", "W1 again after 100ms"]);
+    assert!(tokio::time::timeout(Duration::from_millis(400), next(&mut events)).await.is_err());
+    supervisor.allow_restarts();
+    assert_eq!(next(&mut events).await, "W1 started");
+    supervisor.stop().await;
+}
+
+#[tokio::test]
 async fn a_failed_restart_is_tried_again() {
     let folder = tempfile::tempdir().unwrap();
     // W1 moves the program away and dies, so its restart fails.
