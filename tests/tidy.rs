@@ -15,8 +15,12 @@ const FILE_LINES_MAX: usize = 800;
 /// Lines of a function, its signature and closing brace included: one screen.
 const FUNCTION_LINES_MAX: usize = 100;
 /// Where `unsafe` is allowed, each block with its reason.
-const UNSAFE_ALLOWED: &[&str] =
-    &["src/node/store/lmdb/env.rs", "src/node/store/lmdb/pages.rs", "src/node/store/lmdb/trap.rs"];
+const UNSAFE_ALLOWED: &[&str] = &[
+    "src/node/runtime/lifeline.rs",
+    "src/node/store/lmdb/env.rs",
+    "src/node/store/lmdb/pages.rs",
+    "src/node/store/lmdb/trap.rs",
+];
 
 /// The modules of the engine, and those that each may import. Between crates, Cargo keeps the direction of imports.
 const LAYERS: &[(&str, &[&str])] = &[

@@ -253,6 +253,7 @@ impl Driver {
         match event {
             Event::Input(Input::ClientIdentified { client, share }) => self.on_identified(client, share),
             Event::Input(input) => self.on_input(input),
+            Event::SiblingEnded => self.clear_dead_readers(),
             Event::LinkUp { peer, hello, lanes } => self.next.extend(self.channels.links.on_up(peer, hello, lanes)),
             Event::LinkDown { peer, serial } => self.next.extend(self.channels.links.on_down(peer, serial)),
             Event::PeerArrived { peer, boot_id } => {

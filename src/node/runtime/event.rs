@@ -43,6 +43,8 @@ pub(super) enum Event {
         /// Its boot id.
         boot_id: u64,
     },
+    /// The kernel has finished a sibling's exit. Its death is usually reported earlier, while it still holds its locks.
+    SiblingEnded,
     /// A client has connected and said `Hello`.
     ClientOpened {
         /// The client.

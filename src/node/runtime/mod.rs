@@ -32,6 +32,7 @@ mod file_times;
 mod inbound;
 mod inline_reads;
 mod lanes;
+mod lifeline;
 mod links;
 mod missing_data;
 mod monitoring;

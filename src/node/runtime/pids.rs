@@ -22,6 +22,8 @@ const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 const BOOT: &str = "boot";
 /// Bytes of `/proc/PID/stat` that are read: up to field 22, after a command of at most 64 bytes.
 const STAT_BYTES: usize = 1_024;
+/// The kernel's flag `PF_EXITING`: the thread has begun to exit, and will never run its program again.
+const EXITING: u32 = 0x4;
 
 /// Identifies a process of the operating system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +42,7 @@ impl OsProcess {
     /// The process that has this pid now: only safe for ourselves, and for a child that was not waited for.
     pub(super) fn with_pid(pid: u32) -> io::Result<Self> {
         let stat = fs::read(format!("/proc/{pid}/stat"))?;
-        let (_, start) = parse_stat(&stat).ok_or_else(|| io::Error::other("/proc/PID/stat is unreadable"))?;
+        let Stat { start, .. } = parse_stat(&stat).ok_or_else(|| io::Error::other("/proc/PID/stat is unreadable"))?;
         Ok(Self { pid, start })
     }
 }
@@ -147,14 +149,23 @@ fn overwrite(path: &Path, text: &str) -> io::Result<()> {
     file.set_len(text.len() as u64)
 }
 
-/// The state and the start time: fields 3 and 22. The command in field 2 may contain spaces and parentheses.
-fn parse_stat(stat: &[u8]) -> Option<(u8, u64)> {
+/// Fields 3, 9 and 22 of `/proc/PID/stat`. The first two describe the main thread.
+#[derive(Debug, PartialEq, Eq)]
+struct Stat {
+    state: u8,
+    flags: u32,
+    start: u64,
+}
+
+/// The command in field 2 may contain spaces and parentheses.
+fn parse_stat(stat: &[u8]) -> Option<Stat> {
     let end = stat.iter().rposition(|byte| *byte == b')')?;
     let rest = std::str::from_utf8(&stat[end + 1..]).ok()?;
     let mut fields = rest.split_ascii_whitespace();
     let state = *fields.next()?.as_bytes().first()?;
-    let start = fields.nth(18)?.parse().ok()?;
-    Some((state, start))
+    let flags = fields.nth(5)?.parse().ok()?;
+    let start = fields.nth(12)?.parse().ok()?;
+    Some(Stat { state, flags, start })
 }
 
 /// The state of a process, as `/proc` shows it.
@@ -164,6 +175,8 @@ pub(super) enum ProcessState {
     Running,
     /// SIGSTOP, or a debugger.
     Stopped,
+    /// It runs no more, but the kernel has yet to free its memory, its ports and its locks.
+    Exiting,
     /// It has ended, even if its parent has not reaped it yet.
     Gone,
 }
@@ -208,9 +221,10 @@ impl ProcessHandle {
             Err(_) => return ProcessState::Running,
         };
         match parse_stat(&bytes[..count]) {
-            Some((_, start)) if start != self.process.start => ProcessState::Gone,
-            Some((b'T' | b't', _)) => ProcessState::Stopped,
-            Some((b'Z' | b'X' | b'x', _)) | None => ProcessState::Gone,
+            Some(Stat { start, .. }) if start != self.process.start => ProcessState::Gone,
+            Some(Stat { state: b'T' | b't', .. }) => ProcessState::Stopped,
+            Some(Stat { state: b'Z' | b'X' | b'x', .. }) | None => ProcessState::Gone,
+            Some(Stat { flags, .. }) if flags & EXITING != 0 => ProcessState::Exiting,
             Some(_) => ProcessState::Running,
         }
     }
@@ -233,7 +247,7 @@ mod tests {
     #[test]
     fn a_command_with_parentheses_does_not_shift_the_fields() {
         let stat = b"7 (a) b (c)) T 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 4242 20";
-        assert_eq!(parse_stat(stat), Some((b'T', 4242)));
+        assert_eq!(parse_stat(stat), Some(Stat { state: b'T', flags: 6, start: 4242 }));
         assert_eq!(parse_stat(b"7 (a"), None);
     }
 

@@ -129,6 +129,9 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     // Resolve the executable's path now, because an upgrade may replace the file later.
     let program = std::env::current_exe().map_err(start_error)?;
     follow_parent()?;
+    if let Err(error) = super::lifeline::hold() {
+        tracing::warn!(%error, "cannot create a lifeline: a failover from this process will take a little longer");
+    }
     let process = LocalProcess::find(&options)?;
     gaggle_net::nat::add_host(&options.topology, &settings, process.host.id);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(start_error)?;

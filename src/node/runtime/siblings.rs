@@ -1,5 +1,5 @@
-//! Watches the *siblings*: the other processes of this host. A pidfd reveals a death at once, `/proc` shows a SIGSTOP,
-//! and the pid file shows a new start.
+//! Watches the *siblings*: the other processes of this host. `/proc` shows a death or a SIGSTOP, and the pid file
+//! shows a new start. A sibling's [lifeline] and its pidfd make the watcher look at once when it dies.
 //!
 //! The watcher only reports, and the node decides what follows. It sends `Input::Sibling` for each process at the
 //! start, and then at each change. It polls twenty times a second, and less often while the node is idle. A poll is one
@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
+use super::lifeline;
 use super::pids::{OsProcess, PidFile, ProcessHandle, ProcessState, pid_path, read_pid_file};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
@@ -27,6 +28,8 @@ use gaggle_net::tasks::Tracker;
 
 /// Commands queued for the watcher.
 const COMMANDS_WAITING_MAX: usize = 64;
+/// The pause before the next search for the lifeline of a sibling that has restarted in place, or has none.
+const LIFELINE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A command for the watcher.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,6 +68,22 @@ fn watch(pidfd: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     AsyncFd::with_interest(pidfd, Interest::READABLE)
 }
 
+/// Starts a thread that makes the watcher look whenever a process's lifeline is released. It ends with that process.
+fn watch_lifeline(process: OsProcess, watcher: mpsc::Sender<Command>) -> io::Result<()> {
+    let Some(handle) = ProcessHandle::open(process)? else { return Ok(()) };
+    // Nothing can interrupt its wait, so nobody joins it.
+    std::thread::Builder::new().name("lifeline".into()).spawn(move || {
+        while handle.state() != ProcessState::Gone && !watcher.is_closed() {
+            if lifeline::wait_for_release(process.pid).is_ok() {
+                // If the queue is full, the watcher will look anyway.
+                let _ = watcher.try_send(Command::Look);
+            }
+            std::thread::sleep(LIFELINE_PAUSE);
+        }
+    })?;
+    Ok(())
+}
+
 impl SiblingWatcher {
     /// A watcher of these processes.
     pub(super) fn new(data: &Path, host: HostId, others: impl Iterator<Item = ProcessId>) -> Self {
@@ -88,7 +107,7 @@ impl SiblingWatcher {
         let mut interval = limits::PROC_POLL_INTERVAL;
         let mut watched: Vec<Option<OsProcess>> = vec![None; self.siblings.len()];
         loop {
-            self.watch_pidfds(&mut watched, &tasks, &cancel);
+            self.watch_new_processes(&mut watched, &tasks, &cancel);
             tokio::select! {
                 () = cancel.cancelled() => return,
                 () = sleep_until_beat(interval) => {}
@@ -96,7 +115,10 @@ impl SiblingWatcher {
                     Some(Command::Look) | None => {}
                     Some(Command::LookEvery(new)) => interval = new,
                     Some(Command::Kill(id)) => self.kill(id),
-                    Some(Command::Ended(id, process)) => self.on_ended(id, process),
+                    Some(Command::Ended(id, process)) => {
+                        self.on_ended(id, process);
+                        let _ = events.send(Event::SiblingEnded).await;
+                    }
                 },
             }
             for input in self.look() {
@@ -107,8 +129,8 @@ impl SiblingWatcher {
         }
     }
 
-    /// Starts a small task for each new process, which waits until the kernel reports its end.
-    fn watch_pidfds(&self, watched: &mut [Option<OsProcess>], tasks: &Tracker, cancel: &CancellationToken) {
+    /// Waits for the lifeline and the pidfd of each new process.
+    fn watch_new_processes(&self, watched: &mut [Option<OsProcess>], tasks: &Tracker, cancel: &CancellationToken) {
         for (sibling, watched) in self.siblings.iter().zip(watched) {
             let process = sibling.handle.as_ref().map(ProcessHandle::process);
             if *watched == process {
@@ -116,6 +138,9 @@ impl SiblingWatcher {
             }
             *watched = process;
             let Some(handle) = &sibling.handle else { continue };
+            if let Err(error) = watch_lifeline(handle.process(), self.sender.clone()) {
+                tracing::warn!(sibling = %sibling.id, %error, "cannot wait on a lifeline");
+            }
             match handle.clone_pidfd().and_then(watch) {
                 Ok(pidfd) => {
                     let ended = Command::Ended(sibling.id, handle.process());
@@ -158,7 +183,7 @@ impl Sibling {
         let found = match self.handle.as_ref().map(|handle| (handle.state(), handle.process().pid)) {
             Some((ProcessState::Running, pid)) => Ok((Life::Up, pid)),
             Some((ProcessState::Stopped, pid)) => Ok((Life::Stopped, pid)),
-            Some((ProcessState::Gone, _)) | None => self.look_at_pid_file(),
+            Some((ProcessState::Exiting | ProcessState::Gone, _)) | None => self.look_at_pid_file(),
         };
         let (life, pid) = match found {
             Ok(found) => found,
@@ -182,9 +207,10 @@ impl Sibling {
             PidFile::Process(process) => process,
         };
         self.handle = ProcessHandle::open(process)?;
+        self.handle.take_if(|handle| matches!(handle.state(), ProcessState::Exiting | ProcessState::Gone));
         Ok(match self.handle.as_ref().map(ProcessHandle::state) {
             Some(ProcessState::Stopped) => (Life::Stopped, process.pid),
-            Some(ProcessState::Running | ProcessState::Gone) => (Life::Up, process.pid),
+            Some(ProcessState::Running | ProcessState::Exiting | ProcessState::Gone) => (Life::Up, process.pid),
             None => (Life::Dead, 0),
         })
     }
@@ -208,9 +234,12 @@ mod tests {
     }
 
     async fn next(events: &mut mpsc::Receiver<Event>) -> Input {
-        let event = tokio::time::timeout(Duration::from_secs(5), events.recv()).await.unwrap().unwrap();
-        let Event::Input(input) = event else { panic!("{event:?}") };
-        input
+        loop {
+            let event = tokio::time::timeout(Duration::from_secs(5), events.recv()).await.unwrap().unwrap();
+            if let Event::Input(input) = event {
+                return input;
+            }
+        }
     }
 
     #[tokio::test]
