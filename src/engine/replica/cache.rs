@@ -1,35 +1,37 @@
 //! Values that were computed from the rows, shared by readers whose transactions have different versions.
 //!
-//! The cache follows the newest version that any reader has had, and drops a value when a row that it was computed from
-//! changes. So each value holds from the version at which it was computed up to the cache's version, and a reader gets
-//! it only if its own version is in that range. A reader that has fallen behind may add a value only if none of its rows
-//! has changed since.
+//! The cache follows the newest version that any reader has had, and records which prefixes of keys have
+//! [changed](super::recent_changes). A value is validated when it is read: it holds from the version at which it was
+//! computed up to the cache's version, unless one of the prefixes that it has read has changed. A reader gets it only if its
+//! own version is in that range. An outdated value stays until it is replaced or evicted.
 //!
 //! It holds no decision on access: the viewer is checked after every hit. Queries use it through a [memo](super::memo).
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicU32, Ordering};
 
-use quick_cache::{Lifecycle, UnitWeighter, Weighter, unsync};
+use quick_cache::{UnitWeighter, Weighter, unsync};
 
 use crate::replica::keys;
+use crate::replica::recent_changes::{RecentChanges, Step};
 use crate::replica::rows::{Changed, Rows, RowsVersion, Table};
 use crate::replica::watched::Prefix;
+use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
-/// The estimated memory of a value's place in the cache, of each prefix that it has read, and of a bound.
+/// The estimated memory of a value's place in the cache, and of a bound.
 const SLOT_BYTES: usize = 160;
-const PREFIX_BYTES: usize = 20;
 const BOUND_BYTES: usize = 100;
 /// The size of a typical value, which determines how many evicted keys are remembered.
 const TYPICAL_BYTES: usize = 800;
-/// The values that one refresh removes while all readers wait. If more are outdated, it marks all as invalid instead.
-const REMOVALS_MAX: usize = 4_096;
-/// The length of [`Cache::changed_at`]. A collision only keeps a value out of the cache.
-const CHANGE_SLOTS: usize = 1 << 14;
+/// The table of changes grows to a quarter of the values' size, within an eighth of the cache, but has at least this size.
+const CHANGES_BYTES_MIN: usize = 256 << 10;
+/// A reader that is so many steps behind can no longer add values.
+const STEPS_KEPT: usize = 256;
 
 /// The prefix of the keys of an account's list in Topics.
 pub(crate) type ListKey = [u8; 1 + keys::USER];
@@ -43,29 +45,19 @@ struct Slot {
     value: AssertUnwindSafe<Box<dyn Any + Send + Sync>>,
     /// The version at which it was computed.
     since: RowsVersion,
+    /// The last step at which it was found valid. So a value in use needs only the changes since its last hit.
+    validated: AtomicU32,
     /// The hashes of the prefixes that it has read.
     prefixes: Box<[u32]>,
     bytes: usize,
 }
 
-/// Weighs values by their bytes, and returns the evicted ones.
-struct Eviction;
+/// Weighs values by their bytes.
+struct ByBytes;
 
-impl Weighter<u32, Slot> for Eviction {
+impl Weighter<u32, Slot> for ByBytes {
     fn weight(&self, _: &u32, slot: &Slot) -> u64 {
         slot.bytes as u64
-    }
-}
-
-impl Lifecycle<u32, Slot> for Eviction {
-    type RequestState = Vec<(u32, Slot)>;
-
-    fn begin_request(&self) -> Self::RequestState {
-        Vec::new()
-    }
-
-    fn on_evict(&self, evicted: &mut Self::RequestState, id: u32, slot: Slot) {
-        evicted.push((id, slot));
     }
 }
 
@@ -75,18 +67,19 @@ pub struct Cache {
     bytes_max: usize,
     /// The newest version that it has seen.
     version: RowsVersion,
+    /// The number of times that the version has advanced.
+    step: Step,
+    /// The versions at the steps before this one, the newest last.
+    earlier_versions: VecDeque<RowsVersion>,
     /// Values from before this version are invalid, and wait for their eviction.
     floor: RowsVersion,
     /// The values, by a hash of their type and key.
-    values: unsync::Cache<u32, Slot, Eviction, FixedHasher, Eviction>,
-    /// The hash of each prefix, with each value that has read it.
-    dependents: BTreeSet<(u32, u32)>,
+    values: unsync::Cache<u32, Slot, ByBytes, FixedHasher>,
     /// For each list, a timestamp that no item is after, and the version from which that holds. A new item raises it.
     bounds: unsync::Cache<ListKey, (Hlc, RowsVersion), UnitWeighter, FixedHasher>,
     /// The lengths of the prefixes in each table, each with the version since which their changes are tracked.
     lengths: [BTreeMap<u8, RowsVersion>; Table::ALL.len()],
-    /// By hash, a version after which no row with such a prefix has changed. It is empty until the first change.
-    changed_at: Vec<RowsVersion>,
+    changes: RecentChanges,
 }
 
 impl Default for Cache {
@@ -99,17 +92,24 @@ impl Cache {
     /// A cache that grows to about so many bytes.
     #[doc(hidden)]
     pub fn with_bytes(bytes_max: usize) -> Self {
-        let bytes = bytes_max / 8 * 7;
+        let bytes = bytes_max / 8 * 6;
         let bounds = bytes_max / 8 / BOUND_BYTES;
         Self {
             bytes_max,
             version: RowsVersion(0, 0),
+            step: 0,
+            earlier_versions: VecDeque::new(),
             floor: RowsVersion(0, 0),
-            values: unsync::Cache::with(bytes / TYPICAL_BYTES, bytes as u64, Eviction, FixedHasher::new(), Eviction),
-            dependents: BTreeSet::new(),
+            values: unsync::Cache::with(
+                bytes / TYPICAL_BYTES,
+                bytes as u64,
+                ByBytes,
+                FixedHasher::new(),
+                Default::default(),
+            ),
             bounds: unsync::Cache::with(bounds, bounds as u64, UnitWeighter, FixedHasher::new(), Default::default()),
             lengths: Default::default(),
-            changed_at: Vec::new(),
+            changes: RecentChanges::new(),
         }
     }
 
@@ -146,27 +146,29 @@ impl Cache {
         if !self.is_behind(version) {
             return;
         }
+        if self.step == Step::MAX {
+            *self = Self::with_bytes(self.bytes_max);
+        }
         let since = std::mem::replace(&mut self.version, version);
-        let mut outdated = Vec::new();
+        self.step += 1;
+        if self.earlier_versions.len() == STEPS_KEPT {
+            self.earlier_versions.pop_front();
+        }
+        self.earlier_versions.push_back(since);
         if self.lengths.iter().all(BTreeMap::is_empty) {
             return;
         }
-        self.changed_at.resize(CHANGE_SLOTS, since);
-        let changed = rows.changed(since, &mut |table, key| self.on_change(table, key, &mut outdated));
-        if changed == Changed::Unknown || outdated.len() == REMOVALS_MAX {
+
+        let wanted = (to_usize(self.values.weight()) / 4).max(CHANGES_BYTES_MIN);
+        self.changes.grow_to(wanted.min(self.bytes_max / 8));
+        if rows.changed(since, &mut |table, key| self.on_change(table, key)) == Changed::Unknown {
             self.floor = version;
         }
-        outdated.into_iter().for_each(|id| self.remove(id));
     }
 
-    fn on_change(&mut self, table: Table, key: &[u8], outdated: &mut Vec<u32>) {
+    fn on_change(&mut self, table: Table, key: &[u8]) {
         for prefix in self.lengths[table as usize].keys().map_while(|length| key.get(..usize::from(*length))) {
-            let hash = Prefix::of(table, prefix).hash;
-            self.changed_at[hash as usize % CHANGE_SLOTS] = self.version;
-            // The links go at once, so that a row which has changed many times counts once.
-            let links = self.dependents.extract_if((hash, 0)..=(hash, u32::MAX), |_| true);
-            let space = REMOVALS_MAX - outdated.len();
-            outdated.extend(links.take(space).map(|(_, id)| id));
+            self.changes.record(Prefix::of(table, prefix).hash, self.step);
         }
         if table == Table::Topics
             && let Some((list, item)) = key.split_first_chunk::<{ size_of::<ListKey>() }>()
@@ -176,32 +178,39 @@ impl Cache {
         }
     }
 
-    fn remove(&mut self, id: u32) {
-        if let Some((_, slot)) = self.values.remove(&id) {
-            self.unlink(id, &slot);
-        }
-    }
-
-    fn unlink(&mut self, id: u32, slot: &Slot) {
-        for hash in &slot.prefixes {
-            self.dependents.remove(&(*hash, id));
-        }
+    /// The last step whose version is not after this one, if it is still known.
+    fn step_at(&self, version: RowsVersion) -> Option<Step> {
+        let versions = std::iter::once(&self.version).chain(self.earlier_versions.iter().rev());
+        (0..=self.step).rev().zip(versions).find(|(_, at)| **at <= version).map(|(step, _)| step)
     }
 
     /// Tracks these prefixes from now on. Returns whether their rows are known not to have changed since a version.
     fn track(&mut self, prefixes: &[Prefix], since: RowsVersion) -> bool {
-        let mut last_change = self.floor;
+        let mut tracked_since = self.floor;
         for prefix in prefixes {
-            let tracked = *self.lengths[prefix.table as usize].entry(prefix.length).or_insert(self.version);
-            let changed = self.changed_at.get(prefix.hash as usize % CHANGE_SLOTS).copied();
-            last_change = last_change.max(tracked).max(changed.unwrap_or(tracked));
+            let tracked = self.lengths[prefix.table as usize].entry(prefix.length).or_insert(self.version);
+            tracked_since = tracked_since.max(*tracked);
         }
-        last_change <= since
+        let hashes = prefixes.iter().map(|prefix| prefix.hash);
+        tracked_since <= since && self.step_at(since).is_some_and(|step| self.are_unchanged(hashes, step))
+    }
+
+    /// Whether no row with any of these prefixes has changed after a step.
+    fn are_unchanged(&self, mut hashes: impl Iterator<Item = u32>, step: Step) -> bool {
+        step == self.step || hashes.all(|hash| self.changes.last_change(hash) <= step)
     }
 
     /// The value with this id, if it has this type and holds at a version.
     pub(super) fn get<T: Any>(&self, id: u32, version: RowsVersion) -> Option<&T> {
-        self.values.get(&id).filter(|slot| (self.floor..=version).contains(&slot.since))?.value.0.downcast_ref()
+        let slot = self.values.get(&id)?;
+        if !(self.floor..=version).contains(&slot.since)
+            || !self.are_unchanged(slot.prefixes.iter().copied(), slot.validated.load(Ordering::Relaxed))
+        {
+            return None;
+        }
+        // The step changes only while no reader has the cache, so all of them store the same number.
+        slot.validated.store(self.step, Ordering::Relaxed);
+        slot.value.0.downcast_ref()
     }
 
     /// Adds a value with so many further bytes on the heap, which was computed at a version from these prefixes.
@@ -216,16 +225,13 @@ impl Cache {
         if !self.track(prefixes, since) {
             return;
         }
-        if self.values.contains_key(&id) {
-            self.remove(id);
-        }
-        let hashes = prefixes.iter().map(|prefix| prefix.hash);
-        let prefixes: Box<[u32]> = hashes.filter(|hash| self.dependents.insert((*hash, id))).collect();
-        let bytes = SLOT_BYTES + size_of_val(&*value) + heap_bytes + prefixes.len() * PREFIX_BYTES;
-        let slot = Slot { value: AssertUnwindSafe(value), since, prefixes, bytes };
-        for (id, evicted) in self.values.insert_with_lifecycle(id, slot) {
-            self.unlink(id, &evicted);
-        }
+        let mut hashes: Vec<u32> = prefixes.iter().map(|prefix| prefix.hash).collect();
+        hashes.sort_unstable();
+        hashes.dedup();
+        let bytes = SLOT_BYTES + size_of_val(&*value) + heap_bytes + size_of_val(&hashes[..]);
+        let validated = AtomicU32::new(self.step);
+        self.values
+            .insert(id, Slot { value: AssertUnwindSafe(value), since, validated, prefixes: hashes.into(), bytes });
     }
 
     /// The bound of a list, if it holds at a version.
@@ -237,11 +243,6 @@ impl Cache {
         if self.track(&[Prefix::of(Table::Topics, &list)], since) {
             self.bounds.insert(list, (bound, since));
         }
-    }
-
-    #[cfg(test)]
-    pub(super) fn has_only_live_links(&self) -> bool {
-        self.dependents.len() == self.values.iter().map(|(_, slot)| slot.prefixes.len()).sum::<usize>()
     }
 }
 

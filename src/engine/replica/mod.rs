@@ -40,6 +40,7 @@ pub(crate) mod merge;
 pub mod meta;
 pub mod payload;
 pub mod position;
+mod recent_changes;
 pub mod repair;
 pub(crate) mod request_age;
 pub(crate) mod requests;

@@ -94,6 +94,7 @@ proptest::proptest! {
     #[test]
     fn each_reader_gets_the_values_of_its_own_version(
         steps in vec((0..16_u8, 0..4_u8, 1..4_u8, 0..3_usize), 0..200),
+        // The table of changes then has 1 to 8 buckets, and the smallest forgets prefixes.
         bytes in 0..8_000_usize,
     ) {
         let mut cache = Cache::with_bytes(bytes);
@@ -119,7 +120,7 @@ proptest::proptest! {
                     assert!(Some(&memo.bound(rows, list(number), || expected.last().copied().unwrap_or_default())) >= expected.last());
                 }
             }
-            assert!(shared.borrow().bytes() <= bytes as u64 && shared.borrow().has_only_live_links());
+            assert!(shared.borrow().bytes() <= bytes as u64);
         }
     }
 }
@@ -147,7 +148,7 @@ fn values_that_are_read_once_do_not_evict_one_in_use() {
 }
 
 #[test]
-fn one_row_can_invalidate_more_values_than_a_refresh_removes() {
+fn one_row_can_invalidate_thousands_of_values() {
     let mut cache = Cache::default();
     let mut rows = Snapshot::default();
     let shared = RefCell::new(&mut cache);
@@ -155,4 +156,27 @@ fn one_row_can_invalidate_more_values_than_a_refresh_removes() {
         rows.toggle(0, at);
         assert!((0..5_000).all(|key| !rows.is_hit(&shared, key) && rows.is_hit(&shared, key)));
     }
+}
+
+#[test]
+fn a_value_in_use_outlasts_more_changes_than_the_cache_remembers() {
+    let mut cache = Cache::with_bytes(8_000);
+    let mut rows = Snapshot::default();
+    let shared = RefCell::new(&mut cache);
+    assert!(!rows.is_hit(&shared, 1) && !rows.is_hit(&shared, 2));
+    for number in 1..=u8::MAX {
+        rows.toggle(number, 1);
+        assert!(rows.is_hit(&shared, 1));
+    }
+    assert!(!rows.is_hit(&shared, 2), "its list may have changed");
+}
+
+#[test]
+fn a_change_that_the_cache_has_forgotten_still_invalidates_a_value() {
+    let mut cache = Cache::with_bytes(8_000);
+    let mut rows = Snapshot::default();
+    let shared = RefCell::new(&mut cache);
+    assert!(!rows.is_hit(&shared, 1) && rows.is_hit(&shared, 1));
+    (0..=u8::MAX).for_each(|number| rows.toggle(number, 1));
+    assert!(!rows.is_hit(&shared, 1));
 }
