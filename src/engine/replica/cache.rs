@@ -146,9 +146,11 @@ impl Cache {
         if !self.is_behind(version) {
             return;
         }
+
         if self.step == Step::MAX {
             *self = Self::with_bytes(self.bytes_max);
         }
+
         let since = std::mem::replace(&mut self.version, version);
         self.step += 1;
         if self.earlier_versions.len() == STEPS_KEPT {
@@ -191,6 +193,7 @@ impl Cache {
             let tracked = self.lengths[prefix.table as usize].entry(prefix.length).or_insert(self.version);
             tracked_since = tracked_since.max(*tracked);
         }
+
         let hashes = prefixes.iter().map(|prefix| prefix.hash);
         tracked_since <= since && self.step_at(since).is_some_and(|step| self.are_unchanged(hashes, step))
     }
@@ -225,9 +228,11 @@ impl Cache {
         if !self.track(prefixes, since) {
             return;
         }
+
         let mut hashes: Vec<u32> = prefixes.iter().map(|prefix| prefix.hash).collect();
         hashes.sort_unstable();
         hashes.dedup();
+
         let bytes = SLOT_BYTES + size_of_val(&*value) + heap_bytes + size_of_val(&hashes[..]);
         let validated = AtomicU32::new(self.step);
         self.values

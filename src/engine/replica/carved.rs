@@ -47,10 +47,15 @@ pub struct Carved<P> {
 impl<P: Payload> Carved<P> {
     /// Rebuilds up to `bytes_max` of the requests from a key on. `scan` visits all intact rows, and runs up to twice.
     pub fn read(scan: &dyn Fn(&mut VisitRow<'_>), from: &[u8], wanted: Wanted<'_>, bytes_max: usize) -> Self {
-        let rows = Tables::default();
-        let from = from.to_vec();
-        let vector = VersionVector::new();
-        let mut carved = Self { rows, from, next: None, vector, bytes_max, payload: PhantomData };
+        let mut carved = Self {
+            rows: Tables::default(),
+            from: from.to_vec(),
+            next: None,
+            vector: VersionVector::new(),
+            bytes_max,
+            payload: PhantomData,
+        };
+
         scan(&mut |table, key, value| {
             if table == Table::Meta && key == meta::TRIM && rows::decode(value) > Some(meta::trim(&carved.rows)) {
                 carved.rows.replace(table, key, Some(value.to_vec()));
@@ -58,10 +63,14 @@ impl<P: Payload> Carved<P> {
                 carved.add_request(&key, row, wanted);
             }
         });
+
+        // A request whose log entry is gone has its content only in the row of its effect.
         let effects = carved.missing_effects();
         if !effects.is_empty() {
             scan(&mut |table, key, value| {
-                effects.get(&(table, key.to_vec())).into_iter().for_each(|request| carved.add_effect(request, value));
+                if let Some(request) = effects.get(&(table, key.to_vec())) {
+                    carved.add_effect(request, value);
+                }
             });
         }
         carved
@@ -112,17 +121,24 @@ impl<P: Payload> Carved<P> {
     }
 
     fn add_request(&mut self, key: &[u8], row: RequestRow<P>, wanted: Wanted<'_>) {
-        row.carriers().for_each(|carrier| self.vector.raise(carrier.origin, carrier.seq));
+        for carrier in row.carriers() {
+            self.vector.raise(carrier.origin, carrier.seq);
+        }
+        if !self.covers(key) {
+            return;
+        }
+
         let row = match wanted {
-            _ if !self.covers(key) => None,
             Wanted::HeldIn(vector) => row.held_in(&self.rows, vector).ok().flatten(),
             Wanted::LackedBy(replica) => is_lacked(replica, key, &row).then_some(row),
         };
-        match (row, self.get(key)) {
-            (Some(row), Some(known)) if known.lifetime() == row.lifetime() => self.put(key, &known.union(row)),
-            (Some(row), Some(known)) if known.lifetime() > row.lifetime() => {}
-            (Some(row), _) => self.put(key, &row),
-            (None, _) => {}
+        let Some(row) = row else { return };
+
+        // As in the merge, the longer lifetime wins if one id was used for two requests.
+        match self.get(key) {
+            Some(known) if known.lifetime() == row.lifetime() => self.put(key, &known.union(row)),
+            Some(known) if known.lifetime() > row.lifetime() => {}
+            Some(_) | None => self.put(key, &row),
         }
     }
 
@@ -151,7 +167,11 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
     if table == Table::Requests {
         return Some((key.to_vec(), rows::decode(value)?));
     }
-    let entry = (table == Table::Log).then(|| entry::parse::<P>(value))?.ok()?;
+    if table != Table::Log {
+        return None;
+    }
+
+    let entry = entry::parse::<P>(value).ok()?;
     match entry.payload.action() {
         MergeAction::Effect => Some((keys::request(entry.user, &entry.request), RequestRow::of(&entry))),
         MergeAction::Revise(user, request, change) => {
@@ -168,6 +188,7 @@ fn request_in<P: Payload>(table: Table, key: &[u8], value: &[u8]) -> Option<(Vec
 fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) -> bool {
     let Some((user, id)) = keys::parse_request(key) else { return false };
     let Some(row) = &erasure::remainder(replica, &id, row.clone()) else { return false };
+
     let trim = meta::trim(replica);
     let lifetime = row.lifetime();
     let is_new = RequestRow::<P>::get(replica, user, &id).is_none_or(|old| {
@@ -178,6 +199,7 @@ fn is_lacked<P: Payload>(replica: &dyn Rows, key: &[u8], row: &RequestRow<P>) ->
         let is_known = |new: &Carrier| old.carriers().any(|old| (old.id(), old.content) == (new.id(), new.content));
         !old.clone().union(row.clone()).without_gone(trim).carriers().all(is_known)
     });
+
     is_new
         && (lifetime == Lifetime::Permanent || !request_age::forgotten(&id, trim))
         && !cutoff::is_void(replica, trim, user, &id, row)

@@ -20,19 +20,26 @@ use gaggle_base::time::Hlc;
 /// Both branches of a fork can draw the same timestamp if the hybrid clock is ahead of the machine's. The move is one
 /// more carrier, so it merges like a retry, and repairs bring it to the other replicas. Imports choose their own times.
 pub(super) fn avoid<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, row: &mut RequestRow<P>) {
-    let is_taken = |row: &RequestRow<P>| {
-        let Some((table, key)) = row.first_effect(user).map(|effect| P::locate(&effect)) else { return false };
-        let cause = rows.get(table, &key).and_then(|value| rows::decode_first::<Cause>(&value));
-        cause.is_some_and(|cause| cause.request != *id)
-    };
-    // Two replicas may each move the other's request. With equal steps, those would collide again for ever.
-    let step = |from: Hlc| 1 + u64::from(blake3::hash(&rows::encode(&(id, from))).as_bytes()[0] % 7);
     while row.payload.as_ref().and_then(P::backdated).is_none()
-        && let Some(first) = row.entries.first().filter(|first| !first.is_backdated)
-        && is_taken(row)
+        && let Some(first) = row.entries.first()
+        && !first.is_backdated
+        && is_key_taken(rows, user, id, row)
         && meta::version(rows) >= capability::DISTINCT_IDS
-        && let Some(earlier) = first.hlc.0.checked_sub(step(first.hlc))
+        && let Some(earlier) = first.hlc.0.checked_sub(ticks_back(id, first.hlc))
     {
         row.entries.insert(0, Carrier { hlc: Hlc(earlier), ..first.clone() });
     }
+}
+
+/// Whether the effect of another request has the key that this one's would get.
+fn is_key_taken<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, row: &RequestRow<P>) -> bool {
+    let Some((table, key)) = row.first_effect(user).map(|effect| P::locate(&effect)) else { return false };
+    let cause = rows.get(table, &key).and_then(|value| rows::decode_first::<Cause>(&value));
+    cause.is_some_and(|cause| cause.request != *id)
+}
+
+/// How far a request moves. Two replicas may each move the other's request, and with equal steps those would collide
+/// again for ever.
+fn ticks_back(id: &RequestId, from: Hlc) -> u64 {
+    1 + u64::from(blake3::hash(&rows::encode(&(id, from))).as_bytes()[0] % 7)
 }

@@ -26,6 +26,7 @@ use crate::replica::meta::{Cursor, Meta, StoreState};
 use crate::replica::payload::Payload;
 use crate::replica::rows::{self, RowsMut, Table};
 use crate::replica::snapshot::{ChunkError, Part};
+use crate::replica::sweep::LostDelete;
 use crate::replica::trim::{self, RetentionLimits};
 use crate::replica::{erasure, fork, keys, merge, request_age, sweep};
 use gaggle_base::capability;
@@ -90,10 +91,13 @@ pub(crate) struct Finished {
 impl<'a, P: Payload> Commit<'a, P> {
     /// Starts a commit if `epoch` is still the newest. The log gets a digest for each `block` entries.
     pub(crate) fn begin(rows: &'a mut dyn RowsMut, epoch: Epoch, wall: Wall, block: u64) -> Result<Self, Fenced> {
+        // The fence. This transaction has the store's write lock, which a successor needs to take the next epoch. So
+        // either it has done that and this commit fails, or it waits and then finds this commit in the store.
         let before = Meta::load(rows);
         if before.epoch != epoch {
             return Err(Fenced { newest: before.epoch });
         }
+
         let rows = Digested::new(rows, P::EXPIRING_TABLE);
         let sums = RunningSums::new(block);
         let meta = before.clone();
@@ -115,11 +119,14 @@ impl<'a, P: Payload> Commit<'a, P> {
     pub(crate) fn finish(self) -> Finished {
         let Self { mut rows, before, mut meta, proved, made, sums, .. } = self;
         debug_assert_eq!(meta.epoch, before.epoch, "a commit ends under another epoch than it was fenced with");
+
         meta.digest = rows.after(before.digest);
         sums.save(&mut rows);
+
         // A snapshot is no longer needed once the log has brought all that it would.
         meta.snapshot.take_if(|cursor| meta.vector.covers(&cursor.vector));
         meta.unheld.forget_held(&meta.vector);
+
         for (origin, seq) in before.vector.iter() {
             assert!(meta.vector.get(origin) >= seq, "what is held never falls");
         }
@@ -180,6 +187,7 @@ impl<'a, P: Payload> Commit<'a, P> {
         let bytes = entry::encode(&entry)?;
         self.meta.news = VersionVector::new();
         self.append(&entry, &bytes);
+
         let EntryId { origin, seq } = entry.id;
         match &mut self.made {
             Some(made) if made.origin == origin => made.entries.push(bytes),
@@ -233,9 +241,11 @@ impl<'a, P: Payload> Commit<'a, P> {
             entry.after.iter().all(|(other, needed)| other == origin || needed <= self.meta.vector.get(other)),
             "an entry is applied before its dependencies"
         );
+
         self.rows.put(Table::Log, &keys::log(entry.id), bytes);
         self.sums.add(&mut self.rows, entry.id, bytes);
         merge::apply(&mut self.rows, &mut self.meta.trim, entry);
+
         self.raise_version(entry::since(entry));
         self.meta.vector.raise(origin, seq);
         self.meta.hlc = self.meta.hlc.max(entry.hlc);
@@ -255,33 +265,23 @@ impl<'a, P: Payload> Commit<'a, P> {
         if batch.from.0 > held.0.saturating_add(1) {
             return Ok(Some(EntryId { origin: batch.origin, seq: Seq(batch.from.0 - 1) }));
         }
-        let skipped = to_usize(held.0 + 1 - batch.from.0);
-        let mut entries = Vec::new();
-        let mut newest = Hlc::ZERO;
-        let mut seq = held;
-        for bytes in batch.entries.iter().skip(skipped) {
-            seq = seq.next();
-            let at = EntryId { origin: batch.origin, seq };
-            let entry = entry::decode::<P>(bytes).map_err(|error| BatchError::Entry(at, error))?;
-            if entry.id != at {
-                return Err(BatchError::Misplaced(at, entry.id));
-            }
-            if entry.hlc <= newest {
-                return Err(BatchError::Backwards(at));
-            }
-            newest = entry.hlc;
-            entries.push((entry, bytes));
-        }
-        for (entry, bytes) in entries {
+
+        // All entries are validated before the first is applied, so a rejected batch changes nothing.
+        for Decoded { entry, bytes } in decode_after::<P>(batch, held)? {
             let missing = entry.after.iter().find(|(origin, seq)| *seq > self.meta.vector.get(*origin));
-            if let Some((origin, seq)) = missing.filter(|(origin, _)| *origin != batch.origin) {
+            if let Some((origin, seq)) = missing
+                && origin != batch.origin
+            {
                 return Ok(Some(EntryId { origin, seq }));
             }
+
             if entry.payload.is_prerequisite() {
                 gained.prerequisites.push(Prerequisite::new::<P>(&self.rows, entry.user, &entry.request));
             }
             gained.conflicts.extend(Conflict::of(entry.user, &entry.request, &entry.payload));
             self.append(&entry, bytes);
+
+            // The entry proves that its creator holds it and its dependencies. This host's next entry depends on it.
             let proved = self.proved.entry(batch.origin).or_default();
             proved.merge(&entry.after);
             proved.raise(batch.origin, entry.id.seq);
@@ -297,14 +297,18 @@ impl<'a, P: Payload> Commit<'a, P> {
         if let Some((origin, _)) = vector.iter().find(|(_, seq)| seq.0 == u64::MAX) {
             return Err(ChunkError::EndlessLog(origin));
         }
+
         // After a fork, the sender may have different entries under ids that are held here.
         let held = self.meta.vector.clone();
         let gained = fork::merge::<P>(&mut self.rows, &mut self.meta, &part.bytes, |one| held.holds(one.id()))?;
         self.meta.unheld.add(&part.vector);
+
         if let Some(at) = &part.next {
             self.meta.snapshot = Some(Cursor { at: at.clone(), vector });
             return Ok(gained);
         }
+
+        // This was the last part, so its entries now count as held, although the log does not have them.
         self.meta.snapshot = None;
         for (origin, seq) in vector.iter() {
             if seq > self.meta.vector.get(origin) {
@@ -365,10 +369,12 @@ impl<'a, P: Payload> Commit<'a, P> {
     pub(crate) fn trim(&mut self, keep: &RetentionLimits) -> Result<(), EntryError> {
         let Some(before) = trim::due::<P>(&self.rows, self.meta.trim, keep, self.wall) else { return Ok(()) };
         let has_cutoffs = P::cutoff(&Scope::Forgettable).since() <= self.meta.version;
-        match trim::partial::<P>(&self.rows, before).filter(|_| has_cutoffs) {
-            Some(id) => self.create_cutoff(&Scope::Forgettable, id),
-            None => self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(before)),
+        if let Some(id) = trim::partial::<P>(&self.rows, before)
+            && has_cutoffs
+        {
+            return self.create_cutoff(&Scope::Forgettable, id);
         }
+        self.create_own(UserId::NOBODY, RequestId::of_trim(), P::trim(before))
     }
 
     /// Creates a [cutoff](super::cutoff).
@@ -382,8 +388,9 @@ impl<'a, P: Payload> Commit<'a, P> {
             return Ok(());
         }
         self.meta.snapshot = None;
+
         // Data that a lost entry deleted or trimmed cannot be restored here, so new entries remove it everywhere.
-        for (user, request, payload) in sweep::step(&mut self.rows, &mut self.meta) {
+        for LostDelete { user, request, payload } in sweep::step(&mut self.rows, &mut self.meta) {
             self.create_own(user, request, payload)?;
         }
         if self.meta.unheld.vector.is_empty() && self.meta.trim > Hlc::ZERO {
@@ -409,4 +416,34 @@ impl<'a, P: Payload> Commit<'a, P> {
         }
         self.meta.cut.raise(origin, upto);
     }
+}
+
+/// An entry of a batch, with the bytes that the log stores.
+struct Decoded<'a, P> {
+    entry: Entry<P>,
+    bytes: &'a [u8],
+}
+
+/// Decodes and validates the entries of a batch that follow `held`.
+fn decode_after<P: Payload>(batch: &EntryBatch, held: Seq) -> Result<Vec<Decoded<'_, P>>, BatchError> {
+    let skipped = to_usize(held.0 + 1 - batch.from.0);
+    let mut entries = Vec::new();
+    let mut newest = Hlc::ZERO;
+    let mut seq = held;
+    for bytes in batch.entries.iter().skip(skipped) {
+        seq = seq.next();
+        let at = EntryId { origin: batch.origin, seq };
+
+        let entry = entry::decode::<P>(bytes).map_err(|error| BatchError::Entry(at, error))?;
+        if entry.id != at {
+            return Err(BatchError::Misplaced(at, entry.id));
+        }
+        if entry.hlc <= newest {
+            return Err(BatchError::Backwards(at));
+        }
+
+        newest = entry.hlc;
+        entries.push(Decoded { entry, bytes });
+    }
+    Ok(entries)
 }

@@ -82,6 +82,7 @@ pub(super) fn is_void<P: Payload>(
     if is_next_to_trim && Scope::Forgettable.has_passed::<P>(rows, id) {
         return true;
     }
+
     match row.payload.as_ref().and_then(P::cutoff_scope) {
         Some(Scope::Entries(set)) => {
             set.stored::<P>(rows).iter().any(|(other, stored)| replaces(other, stored, id, &set))
@@ -105,18 +106,28 @@ pub(super) fn last_trim_keeping(id: &RequestId) -> Option<Hlc> {
 pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &RequestId) -> Vec<(UserId, RequestId)> {
     let owner = scope.owner();
     let bound = cutoff.uuid();
-    let mut found = Vec::new();
     let is_reached = |id: &RequestId| bound.is_some_and(|bound| reaches(bound, id));
-    if !matches!(scope, Scope::Entries(_)) {
-        each_write::<P>(rows, &owner.0, |id| found.extend((id.uuid() < bound).then_some((owner, id))));
+    let mut found = Vec::new();
+
+    // The scope's earlier cutoffs. Sets of entries replace each other by their content, and all others by their ids.
+    if let Scope::Entries(set) = scope {
+        let replaced = set.stored::<P>(rows).into_iter().filter(|(id, old)| replaces(cutoff, set, id, old));
+        found.extend(replaced.map(|(id, _)| (owner, id)));
+    } else {
+        each_write::<P>(rows, &owner.0, |id| {
+            if id.uuid() < bound {
+                found.push((owner, id));
+            }
+        });
     }
+
+    // The requests in the scope. The merge erases those of a set separately.
     match scope {
-        Scope::Entries(set) => {
-            let replaced = set.stored::<P>(rows).into_iter().filter(|(id, old)| replaces(cutoff, set, id, old));
-            found.extend(replaced.map(|(id, _)| (owner, id)));
-        }
+        Scope::Entries(_) => {}
         Scope::Writes(user, subject) => each_write::<P>(rows, &[&user.0[..], subject].concat(), |id| {
-            found.extend(is_reached(&id).then_some((*user, id)));
+            if is_reached(&id) {
+                found.push((*user, id));
+            }
         }),
         Scope::Forgettable => {
             let Some(trim) = last_trim_keeping(cutoff) else { return found };
@@ -137,7 +148,9 @@ pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &Req
 /// Visits the request ids of the overwriting effects whose keys have this prefix.
 fn each_write<P: Payload>(rows: &dyn Rows, prefix: &[u8], mut visit: impl FnMut(RequestId)) {
     rows.ascend(P::OVERWRITING_TABLE, prefix, &keys::end(prefix), &mut |_, row| {
-        rows::decode_first::<Cause>(row).into_iter().for_each(|cause| visit(cause.request));
+        if let Some(cause) = rows::decode_first::<Cause>(row) {
+            visit(cause.request);
+        }
         Walk::On
     });
 }

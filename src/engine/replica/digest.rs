@@ -172,7 +172,9 @@ impl<'a> Digested<'a> {
         if let Some(undo) = &mut self.undo {
             undo.rows.push((table, key.to_vec(), self.rows.get(table, key)));
         }
-        self.touched.extend(keys::clock(key).filter(|_| table == self.watched));
+        if table == self.watched {
+            self.touched.extend(keys::clock(key));
+        }
     }
 
     /// Writes a row where there is none, as the caller has just checked. This saves the lookup of an old one.
@@ -189,6 +191,7 @@ impl<'a> Digested<'a> {
     pub(crate) fn exclude_local_lists(&mut self, max: usize) -> bool {
         let mut local = LocalSum::load(self).unwrap_or(LocalSum { sum: 0, next: Some(vec![LOCAL_LISTS.start]) });
         let Some(from) = local.next.take() else { return true };
+
         let mut count = 0;
         self.rows.ascend(Table::Topics, &from, &[LOCAL_LISTS.end], &mut |key, value| {
             if count == max {
@@ -199,6 +202,7 @@ impl<'a> Digested<'a> {
             local.sum = local.sum.wrapping_add(row_hash(Table::Topics, key, value));
             Walk::On
         });
+
         self.put(Table::Meta, LOCAL_SUM, &rows::encode(&local));
         local.next.is_none()
     }

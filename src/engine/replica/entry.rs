@@ -133,6 +133,7 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
         return Err(EntryError::Malformed("a timestamp beyond the maximum".into()));
     }
     entry.payload.check(entry.user, entry.hlc).map_err(|reason| EntryError::Malformed(reason.into()))?;
+
     let mut bytes = convert::encode(entry);
     if let Some(at) = entry.backdated {
         // An expiring effect has its time in its payload, and a trim has no effect of its own.
@@ -143,6 +144,8 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
         bytes.extend(convert::encode(&at));
         bytes.extend(entry.is_late_act.then_some(LATE_ACT));
     }
+
+    // Older releases reject long entries, so only a kind that they do not know anyway may be long.
     if bytes.len() > limits::ENTRY_BYTES_MAX && since(entry) < capability::LONG_TEXTS {
         return Err(EntryError::TooLong(bytes.len()));
     }

@@ -102,7 +102,9 @@ fn index_of<P: Payload>(id: &RequestId, row: &RequestRow<P>) -> Option<&'static 
 fn each_indexed(rows: &dyn Rows, from: EntryId, to: EntryId, mut visit: impl FnMut(EntryId, Request)) {
     for index in [INDEX, REPLACEABLE] {
         rows.ascend(Table::Meta, &key_of(index, from), &key_of(index, to), &mut |key, _| {
-            parse(index, key).into_iter().for_each(|(entry, request)| visit(entry, request));
+            if let Some((entry, request)) = parse(index, key) {
+                visit(entry, request);
+            }
             Walk::On
         });
     }
@@ -113,6 +115,7 @@ pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: Reques
     if index_of(id, &row).is_none() {
         return Some(row);
     }
+
     let is_kept = |entry: &Carrier| {
         let sets = EntrySet::around(entry.id()).stored::<P>(rows);
         !sets.iter().any(|(_, set)| set.names(entry.seq) && entry.hlc <= set.newest)
@@ -120,6 +123,7 @@ pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: Reques
     if row.carriers().all(is_kept) {
         return Some(row);
     }
+
     // If the payload of the remaining entry is unknown here, keep only the revisions. The log or a repair brings that
     // entry again.
     let revisions = RequestRow::of_revisions(row.revisions.clone());
@@ -130,24 +134,32 @@ pub(super) fn remainder<P: Payload>(rows: &dyn Rows, id: &RequestId, row: Reques
 pub(super) fn sets_for<P: Payload>(rows: &dyn Rows, requests: &BTreeSet<Request>) -> Vec<EntrySet> {
     let mut sets = BTreeMap::<(Origin, u64), EntrySet>::new();
     for (user, id) in requests {
-        let row = RequestRow::<P>::get(rows, *user, id).filter(|row| index_of(id, row).is_some());
-        // After a fork, another request may have an entry with the same id.
-        let is_shared = |entry: &Carrier| {
-            let next = EntryId { origin: entry.origin, seq: entry.seq.next() };
-            let mut found = false;
-            each_indexed(rows, entry.id(), next, |_, other| found |= !requests.contains(&other));
-            found
-        };
-        for entry in row.iter().filter(|row| !row.carriers().any(is_shared)).flat_map(RequestRow::carriers) {
+        let Some(row) = RequestRow::<P>::get(rows, *user, id) else { continue };
+        if index_of(id, &row).is_none() || row.carriers().any(|entry| is_shared(rows, entry, requests)) {
+            continue;
+        }
+        for entry in row.carriers() {
             let empty = EntrySet::around(entry.id());
             sets.entry((empty.origin, empty.block)).or_insert(empty).insert(entry);
         }
     }
+
     for set in sets.values_mut() {
-        let stored = set.stored::<P>(rows).into_iter().map(|(_, old)| old);
-        stored.filter(|old| old.requests(rows).is_empty()).for_each(|old| set.absorb(&old));
+        for (_, old) in set.stored::<P>(rows) {
+            if old.requests(rows).is_empty() {
+                set.absorb(&old);
+            }
+        }
     }
     sets.into_values().collect()
+}
+
+/// Whether a request other than these has an entry with the same id, as it may after a fork.
+fn is_shared(rows: &dyn Rows, entry: &Carrier, requests: &BTreeSet<Request>) -> bool {
+    let next = EntryId { origin: entry.origin, seq: entry.seq.next() };
+    let mut found = false;
+    each_indexed(rows, entry.id(), next, |_, other| found |= !requests.contains(&other));
+    found
 }
 
 fn key_of(index: &[u8], entry: EntryId) -> Vec<u8> {
@@ -184,6 +196,7 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
     if rows.get(Table::Meta, INDEX).is_some() {
         return;
     }
+
     let mut missing = Vec::new();
     // During a snapshot, `may_have_erasable` could be wrong, because the rows that it checks may not have arrived.
     if P::may_have_erasable(rows) || meta::has_unheld(rows) {
@@ -194,6 +207,7 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
             Walk::On
         });
     }
+
     missing.iter().for_each(|key| rows.put(Table::Meta, key, &[]));
     rows.put(Table::Meta, INDEX, &[]);
 }
@@ -201,19 +215,15 @@ pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
 /// The first entry of an erasable request from this one on, by origin and sequence number, with its requests.
 pub(crate) fn next(rows: &dyn Rows, from: Option<EntryId>) -> Option<(EntryId, Vec<Request>)> {
     let mut found: Option<(EntryId, Vec<Request>)> = None;
-    rows.ascend(
-        Table::Meta,
-        &from.map_or(INDEX.to_vec(), |entry| key_of(INDEX, entry)),
-        &keys::end(INDEX),
-        &mut |key, _| {
-            let Some((entry, request)) = parse(INDEX, key) else { return Walk::On };
-            let (first, requests) = found.get_or_insert((entry, Vec::new()));
-            if *first != entry {
-                return Walk::Stop;
-            }
-            requests.push(request);
-            Walk::On
-        },
-    );
+    let start = from.map_or(INDEX.to_vec(), |entry| key_of(INDEX, entry));
+    rows.ascend(Table::Meta, &start, &keys::end(INDEX), &mut |key, _| {
+        let Some((entry, request)) = parse(INDEX, key) else { return Walk::On };
+        let (first, requests) = found.get_or_insert((entry, Vec::new()));
+        if *first != entry {
+            return Walk::Stop;
+        }
+        requests.push(request);
+        Walk::On
+    });
     found
 }

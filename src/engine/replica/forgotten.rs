@@ -30,6 +30,7 @@ pub(crate) fn each_forgotten<P: Payload>(
     let first_of = |millis: u64| form(Uuid::from_u128(u128::from(millis) << 80));
     let first = first_of(millis(trims.start));
     let end = first_of(millis(trims.end) + 1);
+
     rows.ascend(Table::Requests, first.as_str().as_bytes(), end.as_str().as_bytes(), &mut |key, value| {
         let row = rows::decode::<RequestRow<P>>(value).filter(RequestRow::is_forgettable);
         if let Some(((user, id), row)) = keys::parse_request(key).zip(row)

@@ -22,6 +22,7 @@ use crate::replica::rows::{Rows, Table};
 use crate::replica::snapshot::{self, ChunkError};
 use crate::replica::{entry, keys};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
+use gaggle_base::time::Hlc;
 
 /// An entry that has reached the tables after the vector had passed its id, so that readers of the log have missed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,23 +36,34 @@ pub(crate) struct Missed {
 impl Missed {
     /// Rebuilds the entry, unless its content has not arrived here, or is gone.
     pub(crate) fn entry<P: Payload>(&self, rows: &dyn Rows) -> Option<Entry<P>> {
-        let Self { user, request, carrier } = self.clone();
-        let row = RequestRow::<P>::get(rows, user, &request)?.with_payload(rows, user);
-        let (request, payload, hlc) = match row.revisions.into_iter().find(|known| known.entry == carrier) {
-            Some(known) => (known.request, P::revision(user, request, known.change), carrier.hlc),
-            None => (request, row.payload.filter(|_| row.entries.contains(&carrier))?, row.entries.first()?.hlc),
-        };
-        let backdated = carrier.is_backdated.then_some(hlc);
-        Some(Entry {
-            id: carrier.id(),
+        let row = RequestRow::<P>::get(rows, self.user, &self.request)?.with_payload(rows, self.user);
+
+        if let Some(revision) = row.revisions.into_iter().find(|known| known.entry == self.carrier) {
+            let payload = P::revision(self.user, self.request.clone(), revision.change);
+            return Some(self.rebuilt(revision.request, payload, self.carrier.hlc));
+        }
+
+        // Otherwise it carries the request itself, whose effect has the timestamp of the first carrier.
+        if !row.entries.contains(&self.carrier) {
+            return None;
+        }
+        let payload = row.payload?;
+        let first = row.entries.first()?;
+        Some(self.rebuilt(self.request.clone(), payload, first.hlc))
+    }
+
+    /// The entry with this content. The tables do not keep its dependencies.
+    fn rebuilt<P>(&self, request: RequestId, payload: P, hlc: Hlc) -> Entry<P> {
+        Entry {
+            id: self.carrier.id(),
             hlc,
-            user,
+            user: self.user,
             request,
             after: VersionVector::new(),
             payload,
-            backdated,
+            backdated: self.carrier.is_backdated.then_some(hlc),
             is_late_act: false,
-        })
+        }
     }
 }
 
@@ -107,36 +119,69 @@ pub(super) fn merge<P: Payload>(
     bytes: &[u8],
     is_watched: impl Fn(&Carrier) -> bool,
 ) -> Result<Gained, ChunkError> {
-    let read = |rows: &dyn Rows, (user, id): &(UserId, RequestId)| {
-        let row = RequestRow::<P>::get(rows, *user, id).map(|row| row.with_payload(rows, *user));
-        row.unwrap_or_else(|| RequestRow::of_revisions(Vec::new()))
-    };
     let chunk = snapshot::decode_chunk::<P>(bytes)?;
+
+    // The merge does not say what it changes, so note the state before it, and compare afterwards.
     let requests = chunk.requests_with(|row| row.carriers().any(&is_watched));
     let prerequisites = chunk.requests_with(|row| row.payload.as_ref().is_some_and(P::is_prerequisite));
     let prerequisites = prerequisites.iter().map(|(user, id)| Prerequisite::new::<P>(rows, *user, id)).collect();
-    let before: Vec<_> = requests.iter().map(|request| read(rows, request)).collect();
+    let before: Vec<_> = requests.iter().map(|(user, id)| row_or_empty::<P>(rows, *user, id)).collect();
     let conflicts = chunk.payloads().filter_map(|(user, id, payload)| Conflict::of(user, id, payload)).collect();
+
     chunk.merge(rows, meta);
+
     let mut gained = Gained { prerequisites, conflicts, ..Gained::default() };
-    for (request, old) in requests.iter().zip(before) {
-        let new = read(rows, request);
-        let is_added = |carrier: &&Carrier| old.carriers().all(|known| known != *carrier);
-        for carrier in new.carriers().filter(is_added).filter(|carrier| !is_logged::<P>(rows, carrier)) {
-            gained.unlogged.raise(carrier.origin, carrier.seq);
-        }
-        // Readers have ignored the revisions of an effect that was missing.
-        let has_appeared = old.payload.is_none() && new.payload.is_some();
-        let revisions = new.revisions.iter().map(|known| &known.entry).filter(|one| has_appeared || is_added(one));
-        let news: Vec<_> = new.entries.first().filter(|_| has_appeared).into_iter().chain(revisions).collect();
-        let has_new_entry = new.entries.iter().any(|one| old.entries.iter().all(|known| known.id() != one.id()));
-        gained.requests += u64::from(has_new_entry || !news.is_empty());
-        let missed =
-            |carrier: &Carrier| Missed { user: request.0, request: request.1.clone(), carrier: carrier.clone() };
-        gained.missed.extend(news.into_iter().filter(|carrier| meta.vector.holds(carrier.id())).map(missed));
+    for ((user, id), old) in requests.iter().zip(before) {
+        gained.add_changes(rows, &meta.vector, *user, id, &old);
     }
     gained.missed.sort_by_key(|missed| missed.carrier.hlc);
     Ok(gained)
+}
+
+impl Gained {
+    /// Adds what a request has gained since its row was `old`. `held` is the replica's vector.
+    fn add_changes<P: Payload>(
+        &mut self,
+        rows: &dyn Rows,
+        held: &VersionVector,
+        user: UserId,
+        id: &RequestId,
+        old: &RequestRow<P>,
+    ) {
+        let new = row_or_empty::<P>(rows, user, id);
+        let is_added = |carrier: &Carrier| old.carriers().all(|known| known != carrier);
+        for carrier in new.carriers() {
+            if is_added(carrier) && !is_logged::<P>(rows, carrier) {
+                self.unlogged.raise(carrier.origin, carrier.seq);
+            }
+        }
+
+        // Readers have ignored the revisions of an effect that was missing, so those are news again when it appears.
+        let has_appeared = old.payload.is_none() && new.payload.is_some();
+        let mut news = Vec::new();
+        if has_appeared {
+            news.extend(new.entries.first());
+        }
+        news.extend(new.revisions.iter().map(|known| &known.entry).filter(|one| has_appeared || is_added(one)));
+
+        let has_new_entry = new.entries.iter().any(|one| old.entries.iter().all(|known| known.id() != one.id()));
+        if has_new_entry || !news.is_empty() {
+            self.requests += 1;
+        }
+
+        // Readers will still come to the entries beyond the vector.
+        for carrier in news.into_iter().filter(|carrier| held.holds(carrier.id())) {
+            self.missed.push(Missed { user, request: id.clone(), carrier: carrier.clone() });
+        }
+    }
+}
+
+/// The row of a request with its payload, or one without entries if the request is unknown.
+fn row_or_empty<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId) -> RequestRow<P> {
+    match RequestRow::<P>::get(rows, user, id) {
+        Some(row) => row.with_payload(rows, user),
+        None => RequestRow::of_revisions(Vec::new()),
+    }
 }
 
 fn is_logged<P: Payload>(rows: &dyn Rows, carrier: &Carrier) -> bool {

@@ -4,6 +4,7 @@
 //! held when creating it. Timestamp order is therefore a causal order: no entry of the stream depends on a later one.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
@@ -78,10 +79,11 @@ struct OriginReader {
 }
 
 impl OriginReader {
-    fn refill(&mut self, rows: &dyn Rows) {
+    fn read_ahead(&mut self, rows: &dyn Rows) {
         if !self.ready.is_empty() || self.read >= self.upto {
             return;
         }
+
         let Some(mut seq) = self.read.0.checked_add(1).map(Seq) else { return };
         let from = keys::log(EntryId { origin: self.origin, seq });
         rows.ascend(Table::Log, &from, &keys::end(&keys::origin(self.origin)), &mut |key, bytes| {
@@ -96,6 +98,8 @@ impl OriginReader {
             seq = Seq(seq.0.saturating_add(1));
             Walk::On
         });
+
+        // The next entry is missing or damaged, so this reader ends.
         if self.ready.is_empty() {
             self.read = self.upto;
         }
@@ -125,7 +129,7 @@ impl Iterator for LogReader<'_> {
     type Item = LogRecord;
 
     fn next(&mut self) -> Option<LogRecord> {
-        self.origins.iter_mut().for_each(|origin| origin.refill(self.rows));
+        self.origins.iter_mut().for_each(|origin| origin.read_ahead(self.rows));
         self.origins.retain(|origin| !origin.ready.is_empty());
         let next = self.origins.iter_mut().min_by_key(|reader| (reader.ready[0].hlc, reader.origin));
         next?.ready.pop_front()
@@ -158,17 +162,24 @@ pub(crate) fn first_clock_after<P: Payload>(rows: &dyn Rows, cursor: &VersionVec
 /// [`first_clock_after`] for use within a commit, which stores its vector only at its end. `applied` names the entries
 /// that it has applied so far.
 pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVector, applied: &VersionVector) -> Hlc {
+    // The rows of a snapshot may have any timestamp.
     if meta::has_unheld(rows) {
         return Hlc::ZERO;
     }
-    let lacks = |(origin, last): (Origin, Seq)| (cursor.get(origin) < last).then(|| (origin, cursor.get(origin)));
-    let clock = |(origin, held): (Origin, Seq)| {
-        let next = EntryId { origin, seq: Seq(held.0.saturating_add(1)) };
-        stored(rows, next).map_or_else(|| bound_from_effects::<P>(rows, origin, held), |(clock, _)| clock)
-    };
+
     let mut held = meta::held(rows);
     held.merge(applied);
-    held.iter().filter_map(lacks).map(clock).min().unwrap_or(Hlc(u64::MAX))
+    let lacking = held.iter().filter(|(origin, last)| cursor.get(*origin) < *last);
+    let clocks = lacking.map(|(origin, _)| first_clock_of::<P>(rows, origin, cursor.get(origin)));
+    clocks.min().unwrap_or(Hlc(u64::MAX))
+}
+
+/// A lower bound for the timestamps of one origin's entries after `seen`.
+fn first_clock_of<P: Payload>(rows: &dyn Rows, origin: Origin, seen: Seq) -> Hlc {
+    match stored(rows, EntryId { origin, seq: Seq(seen.0.saturating_add(1)) }) {
+        Some((clock, _)) => clock,
+        None => bound_from_effects::<P>(rows, origin, seen),
+    }
 }
 
 /// A lower bound for the timestamps of an origin's entries after `held`, when its log is truncated.
@@ -176,31 +187,30 @@ pub(crate) fn first_clock_with<P: Payload>(rows: &dyn Rows, cursor: &VersionVect
 /// This is a binary search over the expiring effects, since timestamps rise with sequence numbers. It may miss an
 /// origin with few effects. The bound is then too early, which is correct but makes the caller scan more.
 fn bound_from_effects<P: Payload>(rows: &dyn Rows, origin: Origin, held: Seq) -> Hlc {
-    let held_between = |from: u64, to: u64| {
-        let mut scanned = 0;
-        let mut found = None;
-        rows.ascend(
-            P::EXPIRING_TABLE,
-            &keys::timestamp_of(Hlc(from)),
-            &keys::timestamp_of(Hlc(to)),
-            &mut |key, value| {
-                scanned += 1;
-                let at = keys::parse_listed(key).map(|(at, _)| at).filter(|at| at.origin == origin);
-                found = at.zip(rows::decode_first::<Carriers>(value)).map(|(at, entries)| (at.hlc, entries.seq));
-                if found.is_some() || scanned == NEIGHBOURS { Walk::Stop } else { Walk::On }
-            },
-        );
-        found.filter(|(_, seq)| *seq <= held).map(|(hlc, _)| hlc)
-    };
     let mut clocks = 0..u64::MAX;
     while !clocks.is_empty() {
         let middle = clocks.start + (clocks.end - clocks.start) / 2;
-        match held_between(middle, clocks.end) {
-            Some(held) => clocks.start = held.0.saturating_add(1),
-            None => clocks.end = middle,
+        match first_effect_in::<P>(rows, origin, Hlc(middle)..Hlc(clocks.end)) {
+            Some((hlc, seq)) if seq <= held => clocks.start = hlc.0.saturating_add(1),
+            Some(_) | None => clocks.end = middle,
         }
     }
     Hlc(clocks.start)
+}
+
+/// The timestamp and sequence number of an origin's first expiring effect in a period, if it is near the start.
+fn first_effect_in<P: Payload>(rows: &dyn Rows, origin: Origin, period: Range<Hlc>) -> Option<(Hlc, Seq)> {
+    let from = keys::timestamp_of(period.start);
+    let to = keys::timestamp_of(period.end);
+    let mut scanned = 0;
+    let mut found = None;
+    rows.ascend(P::EXPIRING_TABLE, &from, &to, &mut |key, value| {
+        scanned += 1;
+        let at = keys::parse_listed(key).map(|(at, _)| at).filter(|at| at.origin == origin);
+        found = at.zip(rows::decode_first::<Carriers>(value)).map(|(at, entries)| (at.hlc, entries.seq));
+        if found.is_some() || scanned == NEIGHBOURS { Walk::Stop } else { Walk::On }
+    });
+    found
 }
 
 /// The entry with this timestamp, if the log still has it. The timestamp's lane shows which origins to search.
@@ -210,7 +220,7 @@ pub fn find<P: Payload>(rows: &dyn Rows, upto: &VersionVector, hlc: Hlc) -> Opti
     upto.iter().filter(|(origin, _)| u64::from(origin.lane()) == lane).find_map(|(origin, last)| {
         let seq = first_from(rows, origin, cut.get(origin), last, hlc);
         let (found, bytes) = stored(rows, EntryId { origin, seq })?;
-        entry::decode(&bytes).ok().filter(|_| found == hlc)
+        if found == hlc { entry::decode(&bytes).ok() } else { None }
     })
 }
 
@@ -262,31 +272,47 @@ pub fn missing_entries(rows: &dyn Rows) -> u64 {
 /// `BATCH_PARTS_MAX` batches, but always includes the first entry.
 pub fn read_log<P: Payload>(rows: &dyn Rows, after: &[(Origin, Seq)], bytes_max: usize) -> LogRead {
     let mut store_state = Meta::load(rows).store_state::<P>(rows);
-    for (origin, seq) in after.iter().copied().filter(|(origin, seq)| *seq < store_state.vector.get(*origin)) {
-        // To its reader, an entry that the disk has dropped is the same as a truncated one.
-        if rows.get(Table::Log, &keys::log(EntryId { origin, seq: seq.next() })).is_none() {
+
+    // To its reader, an entry that the disk has dropped is the same as a truncated one.
+    for &(origin, seq) in after {
+        let is_wanted = seq < store_state.vector.get(origin);
+        if is_wanted && rows.get(Table::Log, &keys::log(EntryId { origin, seq: seq.next() })).is_none() {
             store_state.cut.raise(origin, seq.next());
         }
     }
+
     let (cut, whole): (Vec<_>, Vec<_>) =
         after.iter().copied().partition(|(origin, seq)| *seq < store_state.cut.get(*origin));
     let positions = whole.into_iter().map(|(origin, seq)| (origin, seq, store_state.vector.get(origin)));
+    let batches = take_batches(LogReader::new(rows, positions), bytes_max);
+    LogRead { batches, cut: cut.into_iter().map(|(origin, _)| origin).collect(), store_state }
+}
+
+/// Groups a reader's first entries into batches, within the limits of [`read_log`].
+fn take_batches(reader: LogReader<'_>, bytes_max: usize) -> Vec<EntryBatch> {
     let mut batches: Vec<EntryBatch> = Vec::new();
     let mut bytes = 0;
     let mut newest = Hlc::ZERO;
-    for LogRecord { id, hlc, bytes: entry } in LogReader::new(rows, positions) {
+    for LogRecord { id, hlc, bytes: entry } in reader {
         if bytes > 0 && bytes + entry.len() > bytes_max {
             break;
         }
         bytes += entry.len();
-        let count = batches.len();
+
         // Timestamps must rise within a batch. They fall where a log changes to the other branch of a fork.
-        let rises = std::mem::replace(&mut newest, hlc) < hlc;
-        match batches.last_mut().filter(|batch| batch.origin == id.origin && rises) {
-            Some(batch) => batch.entries.push(entry),
-            None if count >= limits::BATCH_PARTS_MAX => break,
-            None => batches.push(EntryBatch { origin: id.origin, from: id.seq, entries: vec![entry] }),
+        let rises = newest < hlc;
+        newest = hlc;
+
+        if let Some(batch) = batches.last_mut()
+            && batch.origin == id.origin
+            && rises
+        {
+            batch.entries.push(entry);
+        } else if batches.len() < limits::BATCH_PARTS_MAX {
+            batches.push(EntryBatch { origin: id.origin, from: id.seq, entries: vec![entry] });
+        } else {
+            break;
         }
     }
-    LogRead { batches, cut: cut.into_iter().map(|(origin, _)| origin).collect(), store_state }
+    batches
 }

@@ -63,20 +63,33 @@ impl RunningSums {
     pub(crate) fn add(&mut self, rows: &mut dyn RowsMut, id: EntryId, bytes: &[u8]) {
         let EntryId { origin, seq } = id;
         let running = self.by_origin.entry(origin).or_insert_with(|| decode(&rows.get(Table::Meta, &sum_key(origin))?));
-        let is_first = (seq.0 - 1).is_multiple_of(self.block);
-        let before = match running.filter(|sum| sum.upto.next() == seq) {
-            _ if is_first => Some(Digest::default()),
-            before => before.map(|running| running.sum),
-        };
-        let sum = before.map(|Digest(sum)| Digest(sum.wrapping_add(row_hash(Table::Log, &keys::log(id), bytes))));
-        *running = sum.map(|sum| RunningSum { upto: seq, sum });
-        if let Some(digest) = sum.filter(|_| seq.0.is_multiple_of(self.block)) {
-            rows.put(Table::Meta, &block_key(id), &encode(&digest));
-            let kept = self.block.saturating_mul(limits::LOG_BLOCKS_KEPT);
-            if let Some(last) = seq.0.checked_sub(kept) {
-                let from = block_key(EntryId { origin, seq: Seq::ZERO });
-                rows::delete_range(rows, Table::Meta, &from, &block_key(EntryId { origin, seq: Seq(last + 1) }));
+
+        let begins_block = (seq.0 - 1).is_multiple_of(self.block);
+        let before = match *running {
+            _ if begins_block => Digest::default(),
+            Some(RunningSum { upto, sum }) if upto.next() == seq => sum,
+            // Earlier entries of this block came in a snapshot, so it gets no digest.
+            Some(_) | None => {
+                *running = None;
+                return;
             }
+        };
+        let sum = Digest(before.0.wrapping_add(row_hash(Table::Log, &keys::log(id), bytes)));
+        *running = Some(RunningSum { upto: seq, sum });
+
+        if seq.0.is_multiple_of(self.block) {
+            self.finish_block(rows, id, sum);
+        }
+    }
+
+    /// Stores the digest of the block that ends at `last`, and drops those that are too old.
+    fn finish_block(&self, rows: &mut dyn RowsMut, last: EntryId, digest: Digest) {
+        rows.put(Table::Meta, &block_key(last), &encode(&digest));
+
+        let kept = self.block.saturating_mul(limits::LOG_BLOCKS_KEPT);
+        if let Some(dropped) = last.seq.0.checked_sub(kept) {
+            let from = block_key(EntryId { seq: Seq::ZERO, ..last });
+            rows::delete_range(rows, Table::Meta, &from, &block_key(EntryId { seq: Seq(dropped + 1), ..last }));
         }
     }
 

@@ -91,6 +91,7 @@ impl<'a> Memo<'a> {
         if self.hits.get() == HITS_MAX {
             return make(rows);
         }
+
         let id = id_of::<V>(&key);
         let mut found = None;
         self.cache.read(&mut |cache| {
@@ -104,10 +105,13 @@ impl<'a> Memo<'a> {
             );
             return value;
         }
+
         let watched = Watched { rows, prefixes: RefCell::new(Vec::with_capacity(32)) };
         let value = make(&watched);
         // Rows without a version may be incomplete, so the value is not cached.
-        if let Some(copy) = rows.version().and_then(|_| keep(&value)) {
+        if rows.version().is_some()
+            && let Some(copy) = keep(&value)
+        {
             let bytes = copy.heap_bytes();
             let mut kept = Some(Box::new((key, copy)));
             self.cache.write(&mut |cache| {
@@ -126,6 +130,7 @@ impl<'a> Memo<'a> {
         if let Some(bound) = found {
             return bound;
         }
+
         let bound = look_up();
         if rows.version().is_some() {
             self.cache.write(&mut |cache| cache.insert_bound(list, bound, self.version));

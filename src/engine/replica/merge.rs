@@ -49,23 +49,31 @@ pub(crate) fn merge<P: Payload>(
     id: &RequestId,
     other: RequestRow<P>,
 ) {
+    // What an erasure, a trim or a cutoff has removed must not come back.
     let Some(other) = erasure::remainder(rows, id, other) else { return };
-    let lifetime = other.lifetime();
     if (other.is_forgettable() && request_age::forgotten(id, trim)) || cutoff::is_void(rows, trim, user, id, &other) {
         return;
     }
+
+    // If the request is itself a cutoff, it removes others.
     let scope = other.payload.as_ref().and_then(P::cutoff_scope);
     if let Some(scope) = &scope {
         for (user, id) in cutoff::voided_by::<P>(rows, scope, id) {
-            RequestRow::<P>::get(rows, user, &id).into_iter().for_each(|row| remove(rows, user, &id, &row));
+            if let Some(row) = RequestRow::<P>::get(rows, user, &id) {
+                remove(rows, user, &id, &row);
+            }
         }
     }
+
+    let lifetime = other.lifetime();
     let mut old = RequestRow::<P>::get(rows, user, id);
     match old.take_if(|row| row.lifetime() != lifetime) {
         Some(longer) if longer.lifetime() > lifetime => return,
         Some(shorter) => remove(rows, user, id, &shorter),
         None => {}
     }
+
+    // The merge proper is the union of both rows.
     let old = old.map(|row| row.with_payload(rows, user));
     let new = match old.clone() {
         Some(old) => old.union(other),
@@ -76,6 +84,7 @@ pub(crate) fn merge<P: Payload>(
     if old.as_ref() != Some(&new) {
         replace(rows, user, id, old.as_ref(), new);
     }
+
     if let Some(Scope::Entries(set)) = scope {
         erase::<P>(rows, trim, &set);
     }
@@ -86,7 +95,10 @@ fn erase<P: Payload>(rows: &mut Digested<'_>, trim: Hlc, set: &EntrySet) {
     erasure::complete_index::<P>(rows);
     for (user, id) in set.requests(rows) {
         if let Some(row) = RequestRow::<P>::get(rows, user, &id).map(|row| row.with_payload(rows, user)) {
-            rows.erased.extend((!row.is_forgettable()).then(|| (user, id.clone(), rows::encode(&row))));
+            if !row.is_forgettable() {
+                rows.erased.push((user, id.clone(), rows::encode(&row)));
+            }
+            // Merging the row again brings back those of its entries that no set names.
             remove(rows, user, &id, &row);
             merge(rows, trim, user, &id, row);
         }
@@ -101,20 +113,26 @@ fn replace<P: Payload>(
     old: Option<&RequestRow<P>>,
     mut new: RequestRow<P>,
 ) {
-    if let Some(effect) =
-        old.filter(|old| old.entries.first() != new.entries.first()).and_then(|old| old.first_effect(user))
+    // The key of an effect has the timestamp of its first entry, so it moves when an earlier entry arrives.
+    if let Some(old) = old
+        && old.entries.first() != new.entries.first()
+        && let Some(effect) = old.first_effect(user)
     {
         set_effect::<P>(rows, &effect, None);
     }
     if let Some((effect, cause)) = new.first_effect(user).zip(new.cause(id)) {
         set_effect(rows, &effect, new.effect().as_ref().map(|payload| (&cause, payload)));
     }
+
     debug_assert!(new.revisions.is_sorted(), "the effect would depend on the order of arrival");
+
+    // Without revisions, the row of the effect has the original payload, so a second copy is needless.
     if new.revisions.is_empty() {
         new.payload = None;
     }
     P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
     erasure::index(rows, (user, id), old, Some(&new));
+
     let key = keys::request(user, id);
     let value = rows::encode(&new);
     match old {
@@ -142,6 +160,7 @@ fn set_effect<P: Payload>(rows: &mut Digested<'_>, effect: &Effect<'_, P::Kind>,
     if old == new {
         return;
     }
+
     P::unindex(rows, effect, old.as_ref().and_then(|row| P::from_row(effect.kind, row)).as_ref());
     match &new {
         Some(value) if old.is_none() => rows.put_new(table, &key, value),
@@ -157,6 +176,8 @@ pub(crate) fn raise_trim<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, to
         return;
     }
     let from = std::mem::replace(trim, to);
+
+    // Expired effects go, but their requests stay, so that a retry is still recognised.
     let mut expired = Vec::new();
     rows.ascend(P::EXPIRING_TABLE, &[], &keys::timestamp_of(to), &mut |key, value| {
         let cause = rows::decode_first::<Cause>(value);
@@ -168,6 +189,8 @@ pub(crate) fn raise_trim<P: Payload>(rows: &mut Digested<'_>, trim: &mut Hlc, to
             replace(rows, user, &id, Some(&row), row.clone().without_gone(to));
         }
     }
+
+    // Requests go once no host would accept a retry.
     let mut forgotten = Vec::new();
     for form in RequestId::FORMS {
         each_forgotten::<P>(rows, form, from..to, &mut |user, id, row, _| {

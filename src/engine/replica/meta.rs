@@ -207,6 +207,7 @@ pub fn take_epoch<P: Payload>(rows: &mut dyn RowsMut, writer: &WriterMark) -> St
     if before.epoch == Epoch::ZERO {
         after.version = writer.version.min(INITIAL_VERSION);
     }
+
     after.save(&before, rows);
     rows.put(Table::Meta, WRITER, &encode(writer));
     after.store_state::<P>(rows)
@@ -266,6 +267,8 @@ impl Meta {
         if self.news != before.news {
             rows.put(Table::Meta, NEWS, &encode(&self.news));
         }
+
+        // These two rows exist only while a snapshot is unfinished.
         if self.snapshot != before.snapshot {
             match &self.snapshot {
                 Some(cursor) => rows.put(Table::Meta, SNAPSHOT, &encode(cursor)),
@@ -278,6 +281,7 @@ impl Meta {
                 false => rows.put(Table::Meta, UNHELD, &encode(&self.unheld)),
             }
         }
+
         // Neither vector ever decreases, so no row needs to be deleted.
         for (prefix, now, then) in [(VECTOR, &self.vector, &before.vector), (CUT, &self.cut, &before.cut)] {
             for (origin, seq) in now.iter().filter(|(origin, seq)| then.get(*origin) != *seq) {

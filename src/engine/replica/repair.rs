@@ -108,6 +108,7 @@ pub(crate) fn evaluate<P: Payload>(rows: &dyn Rows, request: &RepairRequest) -> 
     let meta = Meta::load(rows);
     let is_whole = meta.snapshot.is_none() && meta.unheld.vector.is_empty();
     let replica = Replica { rows, meta, common: &request.common };
+
     match &request.query {
         RepairQuery::Fingerprint(count) => {
             Finding::Summary(fingerprints::<P>(rows, &request.common.common(&replica.meta.vector), *count), None)
@@ -128,17 +129,21 @@ pub(crate) fn evaluate<P: Payload>(rows: &dyn Rows, request: &RepairRequest) -> 
 fn fingerprints<P: Payload>(rows: &dyn Rows, upto: &VersionVector, count: u64) -> Vec<SpanHash> {
     let mut from: VersionVector = upto.iter().map(|(origin, seq)| (origin, Seq(seq.0.saturating_sub(count)))).collect();
     from.merge(&meta::cut(rows));
-    let fingerprint = |record: LogRecord| {
-        let entry = entry::parse::<P>(&record.bytes).ok()?;
-        let key = match entry.payload.action() {
-            MergeAction::Effect => keys::request(entry.user, &entry.request),
-            MergeAction::Revise(user, request, _) => keys::request(user, request),
-            MergeAction::Trim(_) => return None,
-        };
-        let hash = carrier_hash(&key, &entry::carrier(&entry));
-        Some(SpanHash { span: Span { to: keys::after(&key), from: key }, hash }).filter(|one| is_merged::<P>(rows, one))
+
+    let records = LogReader::between(rows, &from, upto).take(limits::REPAIR_ROWS_MAX);
+    records.filter_map(|record| fingerprint::<P>(&record)).filter(|one| is_merged::<P>(rows, one)).collect()
+}
+
+/// The key of the request that an entry carries or revises, with a hash of the entry. A trim has none.
+fn fingerprint<P: Payload>(record: &LogRecord) -> Option<SpanHash> {
+    let entry = entry::parse::<P>(&record.bytes).ok()?;
+    let key = match entry.payload.action() {
+        MergeAction::Effect => keys::request(entry.user, &entry.request),
+        MergeAction::Revise(user, request, _) => keys::request(user, request),
+        MergeAction::Trim(_) => return None,
     };
-    LogReader::between(rows, &from, upto).take(limits::REPAIR_ROWS_MAX).filter_map(fingerprint).collect()
+    let hash = carrier_hash(&key, &entry::carrier(&entry));
+    Some(SpanHash { span: Span { to: keys::after(&key), from: key }, hash })
 }
 
 fn carrier_hash(key: &[u8], carrier: &Carrier) -> [u8; 16] {
@@ -201,7 +206,9 @@ impl Replica<'_> {
         let width = width.clamp(limits::REPAIR_FINE_ROWS, limits::REPAIR_ROWS_MAX);
         let mut parts = Vec::new();
         let mut rest = Some(span.clone());
-        while let Some(mut span) = rest.take_if(|_| parts.len() * width < limits::REPAIR_ROWS_MAX) {
+        while parts.len() * width < limits::REPAIR_ROWS_MAX
+            && let Some(mut span) = rest.take()
+        {
             let mut left = width;
             let (hash, next) = self.hash::<P>(&span, &mut left);
             rest = next.map(|from| Span { to: std::mem::replace(&mut span.to, from.clone()), from });

@@ -98,12 +98,14 @@ impl<P: Payload> RequestRow<P> {
             (own, others) => own.is_some() || others.is_none(),
         };
         let same = self.entries.first() == other.entries.first();
+
         self.entries.extend(other.entries);
         self.entries.sort_unstable();
         self.entries.dedup();
         self.revisions.extend(other.revisions);
         self.revisions.sort_unstable();
         self.revisions.dedup();
+
         if !is_first {
             self.kind = other.kind;
             self.subject = other.subject;
@@ -159,9 +161,12 @@ impl<P: Payload> RequestRow<P> {
         let before = self.entries.first().map(|first| first.content);
         self.entries.retain(&is_kept);
         self.revisions.retain(|revision| is_kept(&revision.entry));
+
         let Some(first) = self.entries.first() else {
             return Ok((!self.revisions.is_empty()).then(|| Self::of_revisions(self.revisions)));
         };
+
+        // The row has only the payload of its former first entry. If the new one differs, the log must supply it.
         if Some(first.content) != before {
             let bytes = rows.get(Table::Log, &keys::log(first.id())).ok_or(Unknown)?;
             let payload = entry::decode::<P>(&bytes).map_err(|_| Unknown)?.payload;

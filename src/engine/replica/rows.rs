@@ -213,7 +213,7 @@ impl Rows for Limited<'_> {
     }
 
     fn version(&self) -> Option<RowsVersion> {
-        self.rows.version().filter(|_| !self.is_spent())
+        if self.is_spent() { None } else { self.rows.version() }
     }
 
     fn changed(&self, since: RowsVersion, visit: &mut dyn FnMut(Table, &[u8])) -> Changed {

@@ -131,6 +131,7 @@ pub(super) fn read_range<P: Payload>(
     let mut bytes = 0;
     let mut scanned = 0;
     let mut next = None;
+
     rows.ascend(Table::Requests, from, to, &mut |key, value| {
         // Limit the scanned rows too, since `read` may skip a long run of them.
         if (bytes >= bytes_max && !requests.is_empty()) || scanned == limits::SWEEP_ROWS_MAX {
@@ -144,6 +145,7 @@ pub(super) fn read_range<P: Payload>(
         }
         Walk::On
     });
+
     let count = requests.len() as u64;
     Chunk { bytes: rows::encode(&ChunkRows { trim, requests }), rows: count, next }
 }
@@ -196,6 +198,7 @@ pub(crate) fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, Chu
     if bytes.len() > limits::FRAME_BYTES_MAX {
         return Err(ChunkError::TooLong(bytes.len()));
     }
+
     let chunk: ChunkRows<P> = convert::decode(bytes).map_err(ChunkError::Malformed)?;
     if rows::encode(&chunk) != bytes {
         return Err(ChunkError::Malformed("not in canonical form".into()));
@@ -203,6 +206,7 @@ pub(crate) fn decode_chunk<P: Payload>(bytes: &[u8]) -> Result<ChunkRows<P>, Chu
     if chunk.trim > HLC_MAX {
         return Err(ChunkError::Malformed("a trim of the future".into()));
     }
+
     chunk.requests.iter().try_for_each(|known| {
         check(known).map_err(|reason| ChunkError::Request { user: known.user, request: known.request.clone(), reason })
     })?;
@@ -218,6 +222,8 @@ pub(super) fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static 
     if row.carriers().any(|entry| entry.seq == Seq::ZERO || entry.hlc > HLC_MAX) {
         return Err("a sequence number or clock that no entry has");
     }
+
+    // A payload may be absent only if the request's entry has not arrived, or its effect can expire.
     let (first, payload) = match (row.entries.first(), &row.payload) {
         (Some(first), Some(payload)) => (first, payload),
         (None, None) if !row.revisions.is_empty() => return Ok(()),
@@ -225,6 +231,7 @@ pub(super) fn check<P: Payload>(known: &KnownRequest<P>) -> Result<(), &'static 
         (_, None) => return Err("no entry, or nothing that it does"),
         (None, Some(_)) => return Err("what no entry does"),
     };
+
     if first.content != entry::content(payload) || row.kind != payload.kind() || row.subject != payload.subject() {
         return Err("not what its first entry does");
     }

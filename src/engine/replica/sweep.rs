@@ -17,8 +17,12 @@ use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
-/// A delete or cutoff that only an orphan carried: its user, its request id and its payload.
-type LostDelete<P> = (UserId, RequestId, P);
+/// A delete or cutoff that only an orphan carried.
+pub(crate) struct LostDelete<P> {
+    pub(crate) user: UserId,
+    pub(crate) request: RequestId,
+    pub(crate) payload: P,
+}
 
 /// Removes orphans from the next `SWEEP_ROWS_MAX` requests, so that one step takes a few milliseconds. Returns the lost
 /// deletes, which the caller must create again because their targets are already gone here.
@@ -27,20 +31,22 @@ pub(crate) fn step<P: Payload>(rows: &mut Digested<'_>, meta: &mut Meta) -> Vec<
     let mut found = Vec::new();
     let mut scanned = 0;
     let mut next = None;
+
     rows.ascend(Table::Requests, &meta.unheld.swept, &[], &mut |key, value| {
         if scanned == limits::SWEEP_ROWS_MAX {
             next = Some(key.to_vec());
             return Walk::Stop;
         }
         scanned += 1;
-        let is_held = |row: &RequestRow<P>| {
-            let revisions = row.revisions.iter().map(|revision| &revision.entry);
-            row.entries.iter().chain(revisions).all(|entry| held.holds(entry.id()))
-        };
-        let row = rows::decode::<RequestRow<P>>(value).filter(|row| !is_held(row));
-        found.extend(row.and_then(|row| keys::parse_request(key).map(|(user, id)| (user, id, row))));
+        if let Some(row) = rows::decode::<RequestRow<P>>(value)
+            && row.carriers().any(|entry| !held.holds(entry.id()))
+            && let Some((user, id)) = keys::parse_request(key)
+        {
+            found.push((user, id, row));
+        }
         Walk::On
     });
+
     match next {
         Some(key) => meta.unheld.swept = key,
         None => meta.unheld = Unheld::default(),
@@ -61,9 +67,17 @@ fn keep_held<P: Payload>(
     // If the payload of the held entries is unknown, the row stays as it is.
     let left = row.clone().held_in(rows, held).ok()?;
     merge::remove(rows, user, &id, &row);
-    let Some(left) = left else { return Some((user, id, row.payload.filter(|lost| lost.cutoff_scope().is_some())?)) };
-    let is_deleted = left.is_deleted();
+
+    let Some(left) = left else {
+        let cutoff = row.payload.filter(|lost| lost.cutoff_scope().is_some())?;
+        return Some(LostDelete { user, request: id, payload: cutoff });
+    };
+
+    let is_still_deleted = left.is_deleted();
     merge::merge(rows, trim, user, &id, left);
-    let delete = row.revisions.into_iter().find(|revision| P::is_delete(&revision.change) && !is_deleted)?;
-    Some((user, delete.request, P::revision(user, id, delete.change)))
+    if is_still_deleted {
+        return None;
+    }
+    let delete = row.revisions.into_iter().find(|revision| P::is_delete(&revision.change))?;
+    Some(LostDelete { user, request: delete.request, payload: P::revision(user, id, delete.change) })
 }

@@ -42,6 +42,7 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
     if keep.since <= trim && excess < keep.rows_min.max(1) {
         return None;
     }
+
     // The timestamp of each row to remove. Every trim above it removes the row.
     let mut times = Vec::new();
     rows.ascend(P::EXPIRING_TABLE, &[], &[], &mut |key, _| {
@@ -57,6 +58,8 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
     if cutoff <= trim {
         return None;
     }
+
+    // The requests that this trim would forget count towards its size too.
     for form in RequestId::FORMS {
         // Requests are visited in order of time, so those beyond the limit cannot belong to this trim.
         let most = times.len() + limits::TRIM_ROWS_MAX;
@@ -65,6 +68,7 @@ pub(crate) fn due<P: Payload>(rows: &dyn Rows, trim: Hlc, keep: &RetentionLimits
             if times.len() < most { Walk::On } else { Walk::Stop }
         });
     }
+
     times.sort_unstable();
     if times.len() < keep.rows_min.max(1) {
         return None;
