@@ -135,19 +135,25 @@ pub fn decide(
     if store.free_bytes < store.bytes.saturating_add(2 * limits::DISK_RESERVE) {
         return Err(Obstacle::NoSpace);
     }
+
+    // Nothing is lost if the peer has everything.
     if !store.held.is_empty() && target.covers(&store.held) {
         return Ok(Refill { target, missing: 0 });
     }
+
+    // Otherwise a store that still opens gets time to replicate the rest, and then may lose only a little.
     let loss_max = match store.condition {
         Condition::Readable(waited) if waited < limits::SET_ASIDE_PATIENCE => return Err(Obstacle::PeerLags),
         Condition::Readable(_) => limits::SET_ASIDE_LOSS_MAX,
         Condition::Unreadable => u64::MAX,
     };
+
     let salvage = salvage(&target);
     let mut held = salvage.vector();
     held.merge(&store.held);
     let kept = entries(&held.common(&target)) + salvage.count();
     let missing = entries(&held).saturating_sub(kept);
+
     // A peer that lacks most of the data is a new or emptied host, not a replica.
     if missing > loss_max.min(kept) { Err(Obstacle::WouldLose(missing)) } else { Ok(Refill { target, missing }) }
 }

@@ -8,7 +8,7 @@
 //! | [`Relay`] | as the relay: outgoing replication |
 //! | [`Director`], [`Sessions`] | which host a client should use; who is connected |
 //! | [`Reports`], [`StoppedReaders`] | what hosts report about themselves; which siblings block the store |
-//! | [`Monitor`], [`Hearing`] | the health of this host and of its links |
+//! | [`Monitor`], [`LinkQuality`] | the health of this host and of its links |
 //!
 //! Call [`Node::handle_input`] for each event, and [`Node::handle_timeout`] at the time that [`Node::poll_timeout`]
 //! returns, which may change with every call. Both append outputs, which the caller must perform in order. The node
@@ -34,7 +34,7 @@ use crate::core::cluster::membership::{Ended, Membership};
 use crate::core::io::{CommitError, Input, Output, Outputs};
 use crate::core::monitoring::clones::Clones;
 use crate::core::monitoring::health::Monitor;
-use crate::core::monitoring::hearing::Hearing;
+use crate::core::monitoring::link_quality::LinkQuality;
 use crate::core::monitoring::process_reports::ProcessReports;
 use crate::core::monitoring::reports::Reports;
 use crate::core::monitoring::transitions::Transitions;
@@ -124,7 +124,7 @@ pub struct Node {
     stopped_readers: StoppedReaders,
     monitor: Monitor,
     transitions: Transitions,
-    hearing: Hearing,
+    link_quality: LinkQuality,
     clones: Clones,
     clock_error: ClockError,
     correction_checks: CorrectionChecks,
@@ -144,9 +144,14 @@ impl Node {
         let Some(process) = topology.process(me) else { panic!("{me} is not in the topology") };
         let host = process.host;
         let role = process.role;
-        let masters = topology.processes().filter(|other| other.role == Role::Master && other.host != host);
-        let remote_masters = masters.filter(|_| role == Role::Master).map(|master| master.id).collect();
+
+        let mut remote_masters = Vec::new();
+        if role == Role::Master {
+            let masters = topology.processes().filter(|other| other.role == Role::Master && other.host != host);
+            remote_masters.extend(masters.map(|master| master.id));
+        }
         let others = topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != host).collect();
+
         Self {
             host,
             remote_masters,
@@ -163,7 +168,7 @@ impl Node {
             stopped_readers: StoppedReaders::default(),
             monitor: Monitor::new(at),
             transitions: Transitions::new(at),
-            hearing: Hearing::default(),
+            link_quality: LinkQuality::default(),
             clones: Clones::default(),
             clock_error: ClockError::new(now, config.newest, topology.hosts.len()),
             correction_checks: CorrectionChecks::default(),
@@ -191,20 +196,28 @@ impl Node {
         if self.phase == Phase::Gone {
             return;
         }
+
         let first = out.len();
         self.notice_own_pause(now);
         self.polled_at = now.mono;
+
         self.send_heartbeats(now, out);
+
+        // The primary's timers.
         self.serving.watch_disk(now.mono, &self.monitor, &self.members, out);
         self.serving.compare_with_others(now.mono, &self.members);
         self.serving.handle_timeout(now, &self.members, out);
         self.correct_dates(now, out);
         self.trim_posts(now, out);
+
+        // The relay's timers.
         self.relay.handle_timeout(now.mono, out);
         for host in self.members.take_silent_hosts(now.mono) {
             tracing::info!(%host, "host is down: no heartbeats");
             self.on_host_changed(now, host, out);
         }
+
+        // A timeout may have made a leader suspect, or ended a campaign.
         self.decide(now, out);
         self.leave_if_drained(now, out);
         self.finish(now, first, out);
@@ -226,6 +239,7 @@ impl Node {
             Phase::Draining { until } | Phase::Leaving { until } => Some(until),
             Phase::Gone => return None,
         };
+
         let parts = [
             leaving,
             Some(self.next_heartbeat()),
@@ -291,7 +305,9 @@ impl Node {
                 }
             }
             Input::FeedClosed { feed } => {
-                self.serving.primary_mut().into_iter().for_each(|one| one.on_feed_closed(feed))
+                if let Some(primary) = self.serving.primary_mut() {
+                    primary.on_feed_closed(feed);
+                }
             }
             Input::ClientClosed { client } => self.on_client_closed(client),
             Input::EpochTaken(result) => self.on_epoch_taken(now, result, out),
@@ -349,19 +365,20 @@ impl Node {
     fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
         self.redirect_not_found(now.mono, &mut out[first..]);
         self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
+
         let written = |output: &Output| if let Output::Persist { id, .. } = output { Some(*id) } else { None };
         if let Some(last) = out[first..].iter().rev().find_map(written) {
             self.monitor.on_persist(now.mono, last);
         }
+
         let time = Hlc::at(self.clock_error.wall(now));
         for output in &mut out[first..] {
             if let Output::Reply { frame: ServerFrame::Response { token, .. }, .. } = output {
                 token.hlc = time;
             }
         }
-        let reports = &self.reports;
-        let unknown = |output: &mut Output| matches!(output, Output::Send { to, message } if message.since() > reports.version_of(*to));
-        out.extract_if(first.., unknown).for_each(drop);
+
+        out.extract_if(first.., |output| is_too_new(output, &self.reports)).for_each(drop);
     }
 
     /// Handles this node's messages to itself until there are none, then amends the outputs.
@@ -397,6 +414,7 @@ impl Node {
             let verdict = self.duties.evaluate(now.mono, duty, &self.members, out);
             self.on_verdict(now, duty, verdict, out);
         }
+
         self.spread_changes(now, out);
         self.spread_versions(now, out);
         self.transitions.record(now.mono, self.config.me, self.held_duties(), &self.members, out);
@@ -425,6 +443,7 @@ impl Node {
             Verdict::Lost => tracing::info!(?duty, "stepped down"),
             Verdict::Won | Verdict::Follow | Verdict::Same => {}
         }
+
         match (duty, verdict) {
             (_, Verdict::Same) => {}
             (Duty::Serve, Verdict::Won) => self.serving.take_epoch(now.mono, out),
@@ -466,13 +485,18 @@ impl Node {
             Ok(state) => {
                 self.hlc = self.hlc.max(state.hlc);
                 self.clock_error.on_epoch_taken(now, state.hlc, out);
+
+                // The claim comes only now, so whoever learns of it finds a primary that can serve.
                 self.duties.on_epoch_taken(state.epoch, out);
                 self.stopped_readers = StoppedReaders::default();
                 self.serving.lead(now, state, &self.members, out);
+
+                // A new primary knows nothing of the other hosts, and the relay may have missed the last commit.
                 self.relay.report_progress(Some(self.config.me), out);
                 self.notify_relay(None, out);
             }
         }
+
         self.decide(now, out);
     }
 
@@ -486,30 +510,11 @@ impl Node {
     ) {
         let sync = result.as_ref().ok().map(|committed| committed.store_state.disk.sync);
         self.monitor.on_persisted(now.mono, writes, sync);
+
         match result {
-            Ok(mut committed) => {
-                let Some(primary) = self.serving.primary() else { return };
-                let was_full = !primary.is_writable();
-                let bytes = committed.store_state.disk.used;
-                let made = committed.made.take();
-                self.hlc = self.hlc.max(committed.store_state.hlc);
-                clock_correction::record_events(&committed.outcomes, out);
-                self.serving.on_persisted(now, committed, out);
-                self.correct_dates(now, out);
-                self.report_store_version(out);
-                // The relay rarely forwards other hosts' entries, so it can learn of them from the next heartbeat. The
-                // exception is a host without a primary, whose last entries a client may be waiting for.
-                let all_serve = self.members.views().all(|view| view.serving().is_some());
-                let has_news = made.is_some() || !all_serve || self.relay.is_active();
-                self.stopped_readers.kill(bytes, &self.members, out);
-                if has_news {
-                    self.notify_relay(made.filter(|made| made.bytes() <= limits::MADE_BYTES_MAX), out);
-                }
-                if was_full {
-                    self.decide(now, out);
-                }
-            }
+            Ok(committed) => self.on_committed(now, committed, out),
             Err(CommitError::Fenced(fenced)) => {
+                // Nothing was stored. If this process has taken that newer epoch itself, the result is merely late.
                 if self.serving.is_deposed_by(fenced.newest) {
                     tracing::info!(newest = ?fenced.newest, "fenced");
                     self.on_deposed(now, fenced.newest, out);
@@ -526,6 +531,35 @@ impl Node {
         }
     }
 
+    /// Passes a successful commit to the primary, and its new entries to the relay.
+    fn on_committed(&mut self, now: Now, mut committed: Committed, out: &mut Outputs) {
+        // If this process has stepped down, its clients have their responses, and its successor has the commit.
+        let Some(primary) = self.serving.primary() else { return };
+        let was_full = !primary.is_writable();
+        let store_bytes = committed.store_state.disk.used;
+        let made = committed.made.take();
+
+        self.hlc = self.hlc.max(committed.store_state.hlc);
+        clock_correction::record_events(&committed.outcomes, out);
+        self.serving.on_persisted(now, committed, out);
+
+        self.correct_dates(now, out);
+        self.report_store_version(out);
+        self.stopped_readers.kill(store_bytes, &self.members, out);
+
+        // The relay rarely forwards other hosts' entries, so it can learn of them from the next heartbeat. The
+        // exception is a host without a primary, whose last entries a client may be waiting for.
+        let all_serve = self.members.views().all(|view| view.serving().is_some());
+        if made.is_some() || !all_serve || self.relay.is_active() {
+            self.notify_relay(made.filter(|made| made.bytes() <= limits::MADE_BYTES_MAX), out);
+        }
+
+        // The host may be fit for clients again.
+        if was_full {
+            self.decide(now, out);
+        }
+    }
+
     /// Steps down, because this process could not take the epoch or another one has taken a newer one.
     fn on_deposed(&mut self, now: Now, newest: Epoch, out: &mut Outputs) {
         self.serving.step_down(out);
@@ -537,6 +571,11 @@ impl Node {
         self.phase = Phase::Gone;
         out.push(Output::Exit { failure: Some(reason) });
     }
+}
+
+/// Whether an output is a message that its recipient would not understand.
+fn is_too_new(output: &Output, reports: &Reports) -> bool {
+    matches!(output, Output::Send { to, message } if message.since() > reports.version_of(*to))
 }
 
 /// The error message of a program that is older than its store's cluster version.

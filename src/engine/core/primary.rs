@@ -8,7 +8,15 @@
 //! 3. `pending`, until enough hosts hold the write. After `ACK_WAIT`, it is acknowledged with the copies that it has.
 //! 4. `rendering`, while the result of a command is read.
 //!
-//! The primary also receives replication, runs repairs and schedules the removal of old data.
+//! The primary also receives replication and runs repairs. [`Maintenance`] schedules the removal of old data, and
+//! [`FreeSpace`] decides which writes a filling disk still takes.
+//!
+//! # A write in flight during a failover
+//!
+//! Ann's post has no response when the primary dies or is deposed, so her client sends it again under the same request
+//! id. If the first attempt was never committed, the retry is the write. If it was, the next primary of this host
+//! shares the store, finds the request there, and acknowledges the existing entry once that has its copies. A host that
+//! has not received the entry creates a second one, and the [merge](crate::replica::merge) gives both one effect.
 //!
 //! # Invariants
 //!
@@ -18,6 +26,8 @@
 //! - A new primary starts from the store alone, so a failover transfers no state between processes.
 
 mod feeds;
+mod free_space;
+mod maintenance;
 mod repairs;
 mod requests;
 mod results;
@@ -26,13 +36,14 @@ mod settings;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use self::free_space::FreeSpace;
+use self::maintenance::Maintenance;
 use crate::core::io::{Output, Outputs, WriteSequencer};
-use crate::core::replication::compaction::{Compaction, Pass};
 use crate::core::replication::repair::Repairs;
 use crate::core::replication::repair::fork_check::ForkChecks;
 use crate::core::replication::replica_progress::{Availability, ReplicaProgress};
 use crate::core::replication::replication_receiver::ReplicationReceiver;
-use crate::core::replication::retention::{Agreement, Trimming};
+use crate::core::replication::retention::Agreement;
 use crate::core::replication::stability::Stability;
 use crate::core::requests::feeds::Feeds;
 use crate::core::requests::pending_acks::PendingAcks;
@@ -40,18 +51,18 @@ use crate::core::requests::person_budget::PersonBudget;
 use crate::core::requests::person_reads::PersonReads;
 use crate::core::requests::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::core::share::Share;
-use crate::service::commit::{Committed, StoreState, Write, WriteId, WriteOutcome};
+use crate::service::commit::{Committed, StoreState, Write, WriteId};
 use crate::wire::client::{Outcome, Response, ServerFrame, Written};
+use crate::wire::heartbeat::HostView;
 use crate::wire::peer::SenderMessage;
 use gaggle_base::budget::Counts;
+use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall};
 use gaggle_base::topology::AckLevel;
 
-use crate::wire::heartbeat::HostView;
-use gaggle_base::capability;
 pub(crate) use settings::PrimarySettings;
 
 /// A client's write that the store has not finished.
@@ -69,97 +80,92 @@ struct AtStore {
     with_accounts: bool,
 }
 
-/// Which writes the free disk space allows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Room {
-    /// All writes are accepted.
-    Enough,
-    /// Only the reserve is left, so clients may only make writes that free space.
-    Reserve,
-    /// A commit has failed for lack of space. The store is tried again at this time.
-    None(Instant),
+/// The time by which some entries should have enough copies.
+#[derive(Debug)]
+struct CopyDeadline {
+    at: Instant,
+    entries: VersionVector,
+}
+
+/// A command that has taken effect, and whose result is being read.
+#[derive(Debug)]
+struct Rendering {
+    /// `None` if the command needed no entry.
+    written: Option<Written>,
+    outcome: Box<Outcome>,
 }
 
 /// A host's primary under one epoch.
 #[derive(Debug)]
 pub(crate) struct Primary {
     settings: PrimarySettings,
+
+    // The store.
     writer: WriteSequencer,
     store_state: StoreState,
+    space: FreeSpace,
+    /// A new origin that is not committed yet. Requests wait for it, because the old origin's next sequence numbers may
+    /// already be in use.
+    pending_origin: Option<Origin>,
+    maintenance: Maintenance,
+
+    // The other hosts.
     progress: ReplicaProgress,
     stability: Stability,
     receiver: ReplicationReceiver,
     repairs: Repairs,
     forks: ForkChecks,
-    elected_at: Instant,
-    feeds: Feeds,
-    at_store: BTreeMap<WriteId, AtStore>,
-    /// The number of writes in `at_store` for each user.
-    writers: Counts<Share>,
-    pending: PendingAcks,
+    /// The earliest comes first.
+    copy_deadlines: VecDeque<CopyDeadline>,
+
+    // The clients' requests, in the order of their stages.
     budget: PersonBudget,
-    /// Deadlines, each with the entries that should have enough copies by then.
-    copies_due: VecDeque<(Instant, VersionVector)>,
     waiting: WaitingRequests,
     /// Whether new writes wait for the next primary, because this process stops.
     is_holding_writes: bool,
     /// What the host held when this epoch began. Reads wait until all of it is visible, and then it is cleared.
-    unshown: VersionVector,
+    inherited: VersionVector,
     reads: PersonReads,
-    /// The commands whose results are being read.
-    rendering: BTreeMap<(ClientId, u64), (Option<Written>, Box<Outcome>)>,
-    room: Room,
-    /// A new origin that is not committed yet. Requests wait for it, because the old origin's next sequence numbers may
-    /// already be in use.
-    beginning: Option<Origin>,
-    /// How far the store was asked to cut the log. It may not have done so yet.
-    cut: VersionVector,
-    compaction: Compaction,
-    purge: Compaction,
-    trimming: Trimming,
-    /// This host's vector after the last trim. The next trim waits until all hosts hold it.
-    trimmed: VersionVector,
-    /// The last step of [`Self::tidy_up`], and once it is done or refused, when the next one may follow.
-    tidying: Option<(WriteId, Option<Instant>)>,
+    at_store: BTreeMap<WriteId, AtStore>,
+    /// The number of writes in `at_store` for each user.
+    writers: Counts<Share>,
+    pending: PendingAcks,
+    /// By client and request number.
+    rendering: BTreeMap<(ClientId, u64), Rendering>,
+    feeds: Feeds,
 }
 
 impl Primary {
     /// Creates the primary for the epoch in `store_state`.
     pub(crate) fn new(now: Now, settings: PrimarySettings, store_state: StoreState) -> Self {
-        let place = settings.place();
         let epoch = store_state.epoch;
-        let vector = store_state.vector.clone();
+        let held = &store_state.vector;
         let mut primary = Self {
             writer: WriteSequencer::new(epoch),
-            progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, vector),
+            space: FreeSpace::new(store_state.disk.free),
+            pending_origin: None,
+            maintenance: Maintenance::new(now, &settings, &store_state),
+            progress: ReplicaProgress::new(settings.host, settings.hosts.clone(), settings.level, held.clone()),
             stability: Stability::default(),
             receiver: ReplicationReceiver::new(&store_state),
             repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
             forks: ForkChecks::new(epoch),
-            elected_at: now.mono,
-            feeds: Feeds::new(epoch, settings.readers),
+            copy_deadlines: VecDeque::new(),
+            budget: PersonBudget::new(settings.bytes_per_day),
+            waiting: WaitingRequests::default(),
+            is_holding_writes: false,
+            inherited: held.clone(),
+            reads: PersonReads::default(),
             at_store: BTreeMap::new(),
             writers: Counts::default(),
             pending: PendingAcks::default(),
-            budget: PersonBudget::new(settings.bytes_per_day),
-            copies_due: VecDeque::new(),
-            waiting: WaitingRequests::default(),
-            is_holding_writes: false,
-            unshown: store_state.vector.clone(),
-            reads: PersonReads::default(),
             rendering: BTreeMap::new(),
-            room: Room::Enough,
-            beginning: None,
-            cut: VersionVector::new(),
-            compaction: Compaction::new(now, place),
-            purge: Compaction::new(now, 0),
-            trimming: Trimming::new(now.mono, settings.posts, place, store_state.trim),
-            trimmed: VersionVector::new(),
-            tidying: None,
+            feeds: Feeds::new(epoch, settings.readers),
             settings,
             store_state,
         };
-        primary.look_for_room();
+
+        // The previous primary may have died before its last entries had their copies.
         primary.expect_copies(now);
         primary
     }
@@ -177,51 +183,32 @@ impl Primary {
     }
 
     pub(crate) fn is_writable(&self) -> bool {
-        self.room == Room::Enough
-    }
-
-    /// Whether other servers' posts and activities are stored. They must not take the last space of the site's own users.
-    fn takes_remote_writes(&self) -> bool {
-        self.store_state.disk.free >= limits::DISK_RESERVE * 2
-    }
-
-    /// Whether replicated entries are stored. Other hosts have already accepted them, so they may use half of the
-    /// reserve.
-    fn takes_entries(&self) -> bool {
-        self.is_writable() || self.store_state.disk.free >= limits::DISK_RESERVE / 2
-    }
-
-    /// Updates `room` from the store's free space. Recovery needs twice the reserve, so that the state does not flap.
-    fn look_for_room(&mut self) {
-        let needed = if self.is_writable() { limits::DISK_RESERVE } else { limits::DISK_RESERVE * 2 };
-        let is_short = self.store_state.disk.free < needed;
-        self.room = if is_short { Room::Reserve } else { Room::Enough };
+        self.space.is_enough()
     }
 
     /// Handles a measurement of the disk. If space is short, an empty commit makes the store report how much it can
     /// use.
     pub(crate) fn on_disk(&mut self, free: u64, out: &mut Outputs) {
-        if self.can_make_room()
-            && (self.room == Room::Reserve || free < limits::DISK_RESERVE || !self.takes_remote_writes())
-        {
-            self.ask_store(out);
+        let is_short = self.space.is_in_reserve() || free < limits::DISK_RESERVE || !self.space.takes_remote_writes();
+        if is_short && self.accepts_maintenance() {
+            self.commit_barrier(out);
         }
     }
 
     /// Begins a new incarnation.
-    pub(crate) fn begin(&mut self, origin: Origin, out: &mut Outputs) {
-        self.beginning = Some(origin);
+    pub(crate) fn set_origin(&mut self, origin: Origin, out: &mut Outputs) {
+        self.pending_origin = Some(origin);
         self.writer.persist(Write::SetOrigin(origin), out);
     }
 
     /// Commits an empty write as a barrier: when it returns, the results of all earlier writes are known.
-    pub(crate) fn ask_store(&mut self, out: &mut Outputs) -> WriteId {
+    pub(crate) fn commit_barrier(&mut self, out: &mut Outputs) -> WriteId {
         self.writer.persist(Write::Truncate(VersionVector::new()), out)
     }
 
     /// Commits writes that were salvaged from a damaged store, unless they would interrupt a snapshot.
     pub(crate) fn commit_salvage(&mut self, writes: Vec<Write>, out: &mut Outputs) {
-        if self.can_make_room() && self.takes_entries() && self.receiver.has_no_snapshot() {
+        if self.accepts_maintenance() && self.space.takes_entries() && self.receiver.has_no_snapshot() {
             for write in writes {
                 self.writer.persist(write, out);
             }
@@ -229,12 +216,12 @@ impl Primary {
     }
 
     /// Whether the store has committed the origin under which this primary writes.
-    pub(crate) fn has_begun(&self) -> bool {
-        self.beginning.is_none()
+    pub(crate) fn is_origin_committed(&self) -> bool {
+        self.pending_origin.is_none()
     }
 
     /// Removes a finished or failed write from `at_store`. Returns `None` if it was not a client's.
-    fn back_from_store(&mut self, id: WriteId) -> Option<AtStore> {
+    fn take_client_write(&mut self, id: WriteId) -> Option<AtStore> {
         self.at_store.remove(&id).inspect(|request| self.writers.remove(&request.share))
     }
 
@@ -242,73 +229,59 @@ impl Primary {
     /// maintenance.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
         let Committed { outcomes, store_state, mut proved, made: _ } = committed;
-        assert!(store_state.vector.covers(&self.store_state.vector), "the store went back");
-        let before = std::mem::replace(&mut self.store_state, store_state).vector;
-        self.beginning.take_if(|origin| self.store_state.origin == Some(*origin));
-        let was_refused = matches!(self.room, Room::None(_));
-        self.look_for_room();
-        if let Some(origin) = self.beginning.filter(|_| was_refused) {
-            self.writer.persist(Write::SetOrigin(origin), out);
-        }
-        proved.retain(|&origin, held| self.receiver.is_from_maker(EntryId { origin, seq: held.get(origin) }));
+        let held_before = self.adopt_store_state(store_state, out);
+
+        // Count the copies first, because the responses depend on them.
+        proved.retain(|&origin, held| self.receiver.is_from_creator(EntryId { origin, seq: held.get(origin) }));
         self.progress.on_proved(&proved);
         self.progress.on_committed(&self.store_state.vector);
+
         for (id, outcome) in &outcomes {
             self.repairs.on_outcome(now.mono, *id, Some(outcome), out);
-            self.compaction.on_persisted(now, *id, Some(outcome));
-            if let Some(age) = self.purge.age_at_end(now, *id, outcome) {
-                self.repairs.follow_purge(now.mono, age);
-            }
-            self.purge.on_persisted(now, *id, Some(outcome));
-            if let Some(request) = self.back_from_store(*id) {
-                self.on_admission(now.mono, request, outcome, &before, out);
+            if let Some(request) = self.take_client_write(*id) {
+                self.on_admission(now.mono, request, outcome, &held_before, out);
             }
         }
         self.expect_copies(now);
+
+        // Other hosts and waiting clients may now go on.
         self.receiver.on_persisted(now.mono, &outcomes, &self.store_state, &mut self.writer, out);
         self.on_progress(out);
-        self.cut_log(now.mono, out);
-        if let Some((step, until)) = &mut self.tidying
-            && let Some((_, outcome)) = outcomes.iter().find(|(id, _)| id == step)
-        {
-            // A rejected step has met a damaged row, and an immediate retry would probably meet it again.
-            let pause = if *outcome == WriteOutcome::Done { Duration::ZERO } else { limits::TIDY_PAUSE };
-            *until = Some(now.mono + pause);
+
+        if let Some(purge_age) = self.maintenance.on_persisted(now, &outcomes, &self.store_state) {
+            self.repairs.follow_purge(now.mono, purge_age);
         }
-        self.tidying.take_if(|(_, until)| until.is_some_and(|until| now.mono >= until));
-        self.tidy_up(out);
-        if self.trimming.on_committed(now.mono, self.store_state.trim) {
-            self.trimmed.clone_from(&self.store_state.vector);
-        }
+        self.maintenance.cut_log(now.mono, &self.progress, &mut self.writer, out);
+        self.sweep_or_index(out);
     }
 
-    /// Truncates the log as far as retention allows.
-    fn cut_log(&mut self, now: Instant, out: &mut Outputs) {
-        self.cut.merge(&self.store_state.cut);
-        if let Some(cut) = self.progress.next_cut(self.settings.retention, &self.cut, now.since(self.elected_at)) {
-            self.cut.merge(&cut);
-            self.writer.persist(Write::Truncate(cut), out);
+    /// Replaces the store's state with that after a commit. Returns the vector from before it.
+    fn adopt_store_state(&mut self, state: StoreState, out: &mut Outputs) -> VersionVector {
+        assert!(state.vector.covers(&self.store_state.vector), "the store went back");
+        let before = std::mem::replace(&mut self.store_state, state);
+
+        // If the disk was full until now, a new origin was lost with its commit.
+        self.pending_origin.take_if(|origin| self.store_state.origin == Some(*origin));
+        if let Some(origin) = self.pending_origin
+            && self.space.is_full()
+        {
+            self.writer.persist(Write::SetOrigin(origin), out);
         }
+
+        self.space.on_committed(self.store_state.disk.free);
+        before.vector
     }
 
     /// Whether the store can accept maintenance writes, which may use the reserve.
-    fn can_make_room(&self) -> bool {
-        self.has_begun() && !matches!(self.room, Room::None(_))
+    fn accepts_maintenance(&self) -> bool {
+        self.is_origin_committed() && !self.space.is_full()
     }
 
-    /// Starts one step of maintenance. A sweep removes rows that a snapshot brought for entries which no host holds any
-    /// more. If none is needed, posts are indexed.
-    fn tidy_up(&mut self, out: &mut Outputs) {
-        if self.tidying.is_some() || !self.can_make_room() || !self.receiver.has_no_snapshot() {
-            return;
+    /// Continues a sweep or the indexing, unless that would interrupt a snapshot.
+    fn sweep_or_index(&mut self, out: &mut Outputs) {
+        if self.accepts_maintenance() && self.receiver.has_no_snapshot() {
+            self.maintenance.sweep_or_index(&self.store_state, &self.progress, &self.space, &mut self.writer, out);
         }
-        let ahead = &self.store_state.unheld;
-        // A sweep needs an origin, because it recreates lost deletes as entries of this host.
-        let is_lost = !ahead.is_empty() && self.store_state.origin.is_some() && self.progress.is_lost(ahead);
-        // Indexing must not use the reserve.
-        let is_index_due = self.store_state.is_index_due && self.is_writable();
-        let step = if is_lost { Some(Write::Sweep) } else { is_index_due.then_some(Write::Index) };
-        self.tidying = step.map(|step| (self.writer.persist(step, out), None));
     }
 
     /// Raises the store's cluster version, which enables newer kinds of entries. Every process must support it.
@@ -321,36 +294,28 @@ impl Primary {
 
     /// Persists the steps of compaction and of the purge that are due. Transient records expire by `measured`.
     pub(crate) fn compact(&mut self, now: Now, agreement: Agreement, measured: Wall, out: &mut Outputs) {
-        if !self.can_make_room() {
+        if !self.accepts_maintenance() {
             return;
         }
-        let mut persist = |step| self.writer.persist(Write::Compact(step), out);
-        self.purge.on_tick(now, Pass::Purge, &self.progress, &mut persist);
+
+        self.maintenance.purge(now, &self.progress, &mut self.writer, out);
         if agreement == Agreement::All && self.store_state.version >= capability::COMPACTION {
-            self.compaction.on_tick(now, Pass::Records(measured), &self.progress, persist);
+            self.maintenance.compact(now, measured, &self.progress, &mut self.writer, out);
         }
     }
 
     /// Removes the posts that exceed the retention limits, if a check is due.
     pub(crate) fn trim_posts(&mut self, now: Now, agreement: Agreement, steady: Duration, out: &mut Outputs) {
-        if !self.trimming.is_due(now.mono) {
-            return;
-        }
-        // A full host does not wait for the others. Full hosts reject each other's entries, so they would deadlock.
-        let is_behind =
-            agreement == Agreement::All && self.is_writable() && !self.progress.is_held_by_all(&self.trimmed);
-        let keep = self.trimming.on_timeout(now, if is_behind { Agreement::NotYet } else { agreement }, steady);
-        if let Some(mut keep) = keep.filter(|_| self.can_make_room()) {
-            // Each entry that is on its way may delete a post that is counted here.
-            let coming = if self.takes_entries() { self.progress.lacking() } else { 0 };
-            keep.posts = keep.posts.map(|count| count.saturating_add(coming));
+        if let Some(keep) = self.maintenance.take_due_trim(now, agreement, steady, &self.progress, &self.space)
+            && self.accepts_maintenance()
+        {
             self.writer.persist(Write::Trim(keep), out);
         }
     }
 
     /// Asks the store to correct dates that are ahead of `time`.
     pub(crate) fn correct_clock(&mut self, time: Wall, out: &mut Outputs) {
-        if self.can_make_room() {
+        if self.accepts_maintenance() {
             self.writer.persist(Write::CorrectClock(time), out);
         }
     }
@@ -360,8 +325,8 @@ impl Primary {
     fn expect_copies(&mut self, now: Now) {
         let held = &self.store_state.vector;
         let waits = !self.progress.high_watermark().covers(held) || !self.pending.is_empty();
-        if waits && self.copies_due.back().is_none_or(|(_, vector)| vector != held) {
-            self.copies_due.push_back((now.mono + limits::ACK_WAIT, held.clone()));
+        if waits && self.copy_deadlines.back().is_none_or(|last| last.entries != *held) {
+            self.copy_deadlines.push_back(CopyDeadline { at: now.mono + limits::ACK_WAIT, entries: held.clone() });
         }
     }
 
@@ -393,20 +358,26 @@ impl Primary {
             self.acknowledge(ack, out);
         }
         self.on_progress(out);
-        self.tidy_up(out);
+
+        // The report may show that the entries of a snapshot are lost.
+        self.sweep_or_index(out);
     }
 
     /// Resumes waiting requests and advances streams, after the high watermark has risen or a request has left the
     /// queue.
     fn on_progress(&mut self, out: &mut Outputs) {
-        if self.progress.high_watermark().covers(&self.unshown) {
-            self.unshown = VersionVector::new();
+        let visible = self.progress.high_watermark();
+        if visible.covers(&self.inherited) {
+            self.inherited = VersionVector::new();
         }
+
         // A deadline that is met would only wake the process.
-        let shown = self.progress.high_watermark();
-        while self.pending.is_empty() && self.copies_due.pop_front_if(|(_, held)| shown.covers(held)).is_some() {}
-        if self.has_begun() && !self.is_holding_writes {
-            for request in self.waiting.take_ready(self.progress.high_watermark()) {
+        if self.pending.is_empty() {
+            while self.copy_deadlines.pop_front_if(|deadline| visible.covers(&deadline.entries)).is_some() {}
+        }
+
+        if self.is_origin_committed() && !self.is_holding_writes {
+            for request in self.waiting.take_ready(visible) {
                 self.perform(request, out);
             }
         }
@@ -415,22 +386,23 @@ impl Primary {
 
     /// Handles a commit that failed for lack of space: rejects its requests, and schedules another try of the store.
     pub(crate) fn on_full(&mut self, now: Now, writes: &[WriteId], out: &mut Outputs) {
-        self.room = Room::None(now.mono + limits::DISK_LOOK_INTERVAL);
-        self.cut.clone_from(&self.store_state.cut);
-        self.tidying.take_if(|(step, _)| writes.contains(step));
+        self.space.on_full(now.mono);
+        self.maintenance.on_full(now, writes, &self.store_state);
+
         for id in writes {
             self.repairs.on_outcome(now.mono, *id, None, out);
-            self.compaction.on_persisted(now, *id, None);
-            self.purge.on_persisted(now, *id, None);
-            if let Some(request) = self.back_from_store(*id) {
+            if let Some(request) = self.take_client_write(*id) {
                 self.refuse(request.client, request.number, self.disk_full(), out);
             }
         }
-        if !self.has_begun() {
+
+        // The waiting requests need the new origin, which cannot be committed now.
+        if !self.is_origin_committed() {
             for request in self.waiting.take_all() {
                 self.refuse(request.client, request.request.number, self.disk_full(), out);
             }
         }
+
         self.receiver.close_all(out);
     }
 
@@ -444,23 +416,25 @@ impl Primary {
 
     /// Handles overdue copies, retries a full store, and expires requests that wait for their tokens.
     pub(crate) fn handle_timeout(&mut self, now: Now, is_up: impl Fn(HostId) -> bool, out: &mut Outputs) {
-        while let Some((_, held)) = self.copies_due.pop_front_if(|(at, _)| now.mono >= *at) {
-            self.on_copies_missed(&held, out);
+        while let Some(missed) = self.copy_deadlines.pop_front_if(|deadline| now.mono >= deadline.at) {
+            self.on_copies_missed(&missed.entries, out);
         }
-        if let Room::None(at) = &mut self.room
-            && now.mono >= *at
-        {
-            *at = now.mono + limits::DISK_LOOK_INTERVAL;
-            match self.beginning {
+
+        // Only a commit shows whether there is space again.
+        if self.space.take_due_retry(now.mono) {
+            match self.pending_origin {
                 Some(origin) => self.writer.persist(Write::SetOrigin(origin), out),
-                None => self.ask_store(out),
+                None => self.commit_barrier(out),
             };
         }
+
         let expired = self.waiting.take_expired(now.mono).into_iter();
-        let patient = expired.filter_map(|request| self.on_token_missed(request, &is_up, out)).collect();
-        self.waiting.put_back(now.mono, patient);
+        let still_waiting = expired.filter_map(|request| self.on_token_missed(request, &is_up, out)).collect();
+        self.waiting.put_back(now.mono, still_waiting);
         self.on_progress(out);
+
         self.receiver.handle_timeout(now.mono, out);
+
         let behind = self.behind();
         let availability = |wanted: &VersionVector| self.progress.availability(wanted, &is_up);
         self.feeds.handle_timeout(now.mono, self.progress.high_watermark(), availability, &behind, out);
@@ -481,6 +455,7 @@ impl Primary {
                 self.progress.on_missed(newest, self.settings.level);
             }
         }
+
         for ack in self.pending.take_upto(held) {
             self.progress.on_missed(ack.accepted.entry, ack.level);
             self.acknowledge(ack, out);
@@ -507,10 +482,13 @@ impl Primary {
             }
             Availability::Nowhere => {}
         }
+
+        // The entries are probably lost, so the client gets a token without them.
         let own = self.progress.own();
         let missing = seen.vector.iter().filter(|(origin, seq)| own.get(*origin) < *seq);
         let gap = |(origin, seq)| (EntryId { origin, seq: own.get(origin).next() }, EntryId { origin, seq });
         let gaps = missing.map(gap).collect();
+
         let token = SessionToken { vector: seen.vector.common(own), hlc: seen.hlc };
         let frame = ServerFrame::Response { number, token, result: Ok(Response::Missing { gaps }) };
         out.push(Output::Reply { client, frame });
@@ -527,10 +505,11 @@ impl Primary {
         message: SenderMessage,
         out: &mut Outputs,
     ) {
-        if !self.takes_entries() {
+        if !self.space.takes_entries() {
             // The relays keep reopening their streams until there is space.
             return self.receiver.close_all(out);
         }
+
         if self.store_state.version >= capability::REPAIR {
             self.forks.on_message(now, relay, host, &message, &self.store_state.vector, out);
         }
@@ -552,7 +531,7 @@ impl Primary {
         self.feeds.on_client_closed(client);
     }
 
-    /// Queues all further writes until [`Self::hand_back`] rejects them.
+    /// Queues all further writes until [`Self::reject_open_requests`] rejects them.
     pub(crate) fn hold_writes(&mut self) {
         self.is_holding_writes = true;
     }
@@ -563,31 +542,41 @@ impl Primary {
     }
 
     /// Rejects all open requests, so that their clients go to another primary. Writes at the store may still be committed.
-    pub(crate) fn hand_back(&mut self, refusal: &Refusal, out: &mut Outputs) {
+    pub(crate) fn reject_open_requests(&mut self, refusal: &Refusal, out: &mut Outputs) {
         self.receiver.close_all(out);
         self.feeds.end_all(refusal, out);
-        let at_store = std::mem::take(&mut self.at_store);
-        let pending = std::mem::take(&mut self.pending);
+
+        // The client repeats each request under its id. So if one of these is committed after all, it has one effect.
         self.writers = Counts::default();
-        let waiting = self.waiting.take_all();
-        // The token makes the next primary wait for an act's entry, so that it does not store the act a second time.
-        let stored = pending.iter().map(|ack| (ack.client, ack.number, ack.is_act.then_some(ack.accepted.entry)));
-        let open = at_store.values().map(|request| (request.client, request.number, None)).chain(stored);
-        for (client, number, entry) in open.chain(waiting.iter().map(|one| (one.client, one.request.number, None))) {
-            let vector = entry.into_iter().map(|EntryId { origin, seq }| (origin, seq)).collect();
-            let token = SessionToken { vector, ..SessionToken::default() };
-            let frame = ServerFrame::Response { number, token, result: Err(refusal.clone()) };
-            out.push(Output::Reply { client, frame });
+        for write in std::mem::take(&mut self.at_store).into_values() {
+            reject(write.client, write.number, VersionVector::new(), refusal, out);
+        }
+
+        for ack in std::mem::take(&mut self.pending).iter() {
+            // The token makes the next primary wait for an act's entry, so that it does not store the act again.
+            let mut seen = VersionVector::new();
+            if ack.is_act {
+                seen.raise(ack.accepted.entry.origin, ack.accepted.entry.seq);
+            }
+            reject(ack.client, ack.number, seen, refusal, out);
+        }
+
+        for waiting in self.waiting.take_all() {
+            reject(waiting.client, waiting.request.number, VersionVector::new(), refusal, out);
         }
     }
 
     /// When `handle_timeout` is due.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        let copies = self.copies_due.front().map(|(at, _)| *at);
-        let room = if let Room::None(at) = self.room { Some(at) } else { None };
-        let parts =
-            [copies, self.waiting.poll_timeout(), room, self.receiver.poll_timeout(), self.feeds.poll_timeout()];
-        parts.into_iter().flatten().chain(self.trimming.poll_timeout()).min()
+        let timeouts = [
+            self.copy_deadlines.front().map(|deadline| deadline.at),
+            self.waiting.poll_timeout(),
+            self.space.poll_timeout(),
+            self.receiver.poll_timeout(),
+            self.feeds.poll_timeout(),
+            self.maintenance.poll_timeout(),
+        ];
+        timeouts.into_iter().flatten().min()
     }
 
     /// Panics if an invariant is violated.
@@ -597,6 +586,12 @@ impl Primary {
         self.pending.check_invariants();
         self.waiting.check_invariants();
     }
+}
+
+/// Rejects a request, with a token that names only the entries in `vector`.
+fn reject(client: ClientId, number: u64, vector: VersionVector, refusal: &Refusal, out: &mut Outputs) {
+    let token = SessionToken { vector, ..SessionToken::default() };
+    out.push(Output::Reply { client, frame: ServerFrame::Response { number, token, result: Err(refusal.clone()) } });
 }
 
 #[cfg(test)]

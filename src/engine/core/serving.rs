@@ -97,12 +97,18 @@ struct Leadership {
     confirmation: Option<Confirmation>,
     disk: Disk,
     catch_up: CatchUp,
-    /// A barrier write, and the hosts that report more of this host's log than the primary knows of. The result of a
-    /// commit may merely be late. If they still hold more when the barrier returns, this machine was rolled back.
-    rollback_check: Option<(WriteId, BTreeMap<HostId, VersionVector>)>,
+    rollback_check: Option<RollbackCheck>,
     /// What the store held when the host started, until a rollback is noticed. Origins written since then are set to
     /// the maximum, so that their growth is not mistaken for one.
     held_at_start: Option<VersionVector>,
+}
+
+/// Other hosts report more of this host's log than the primary knows of. The result of a commit may merely be late. But
+/// if they still hold more when a barrier returns, this machine was rolled back.
+#[derive(Debug)]
+struct RollbackCheck {
+    barrier: WriteId,
+    reported: BTreeMap<HostId, VersionVector>,
 }
 
 /// Whether the store completes its writes.
@@ -263,6 +269,8 @@ impl Serving {
         self.step_down(out);
         tracing::info!(epoch = ?store_state.epoch, "serving");
         tracing::debug!(vector = ?store_state.vector, "held");
+
+        // Only the first primary after the host's start asks the other hosts.
         let comparison = (self.incarnation == Incarnation::Unsettled).then(|| Comparison {
             since: now.mono,
             ask_again: now.mono + ASK_AGAIN,
@@ -277,14 +285,19 @@ impl Serving {
             catch_up: CatchUp::new(now.mono),
             rollback_check: None,
         };
+
         // The store is shared, so if the previous primary had to catch up, this one must too.
         if members.primary().is_some_and(|(_, last)| last.fitness != Fitness::Ready) {
             leadership.catch_up.begin(now.mono, members);
         }
+
         // In a failover, the previous primary has followed the hosts that are up.
-        for view in members.views().filter(|view| view.up && leadership.comparison.is_none()) {
-            leadership.catch_up.on_seen(now.mono, view.record.host);
+        if leadership.comparison.is_none() {
+            for view in members.views().filter(|view| view.up) {
+                leadership.catch_up.on_seen(now.mono, view.record.host);
+            }
         }
+
         self.state = State::Leading(Box::new(leadership));
         self.compare_with_others(now.mono, members);
         self.request_vectors(members, out);
@@ -328,20 +341,24 @@ impl Serving {
         if let Some(confirmation) = &mut leadership.confirmation {
             confirmation.on_held(host, vector);
         }
-        let is_settled = leadership.comparison.is_none() && leadership.primary.has_begun();
+
+        let is_settled = leadership.comparison.is_none() && leadership.primary.is_origin_committed();
         if is_settled && leadership.holds_more(vector) {
             // They do not count as copies yet: they may be other entries with the same ids.
-            let rollback_check =
-                leadership.rollback_check.get_or_insert_with(|| (leadership.primary.ask_store(out), BTreeMap::new()));
-            rollback_check.1.insert(host, vector.clone());
-        } else {
-            if leadership.comparison.is_some() {
-                // Vectors from the relay count too, since the direct responses may not arrive in time.
-                leadership.catch_up.wanted.merge(vector);
-            }
-            leadership.primary.on_held(host, vector, out);
-            self.resume_retired_origin(out);
+            let check = leadership.rollback_check.get_or_insert_with(|| RollbackCheck {
+                barrier: leadership.primary.commit_barrier(out),
+                reported: BTreeMap::new(),
+            });
+            check.reported.insert(host, vector.clone());
+            return;
         }
+
+        if leadership.comparison.is_some() {
+            // Vectors from the relay count too, since the direct responses may not arrive in time.
+            leadership.catch_up.wanted.merge(vector);
+        }
+        leadership.primary.on_held(host, vector, out);
+        self.resume_retired_origin(out);
     }
 
     /// Passes a commit to the primary, and concludes a pending rollback check.
@@ -349,31 +366,45 @@ impl Serving {
     /// If another host still holds more of this host's log, the running machine was reverted, for example to a VM
     /// snapshot. It then starts a new incarnation, so that new entries do not reuse the ids of the forgotten ones.
     pub(crate) fn on_persisted(&mut self, now: Now, committed: Committed, out: &mut Outputs) {
-        let refusal = self.not_serving();
         let State::Leading(leadership) = &mut self.state else { return };
         // If the barrier failed on a full disk, any later write serves as one.
-        let rollback_check =
-            leadership.rollback_check.take_if(|(asked, _)| committed.outcomes.iter().any(|(id, _)| *id >= *asked));
+        let check =
+            leadership.rollback_check.take_if(|check| committed.outcomes.iter().any(|(id, _)| *id >= check.barrier));
+
         leadership.primary.on_persisted(now, committed, out);
         leadership.notice_rollback(self.settings.host, out);
-        let reported = rollback_check.map(|(_, reported)| reported).unwrap_or_default();
-        let is_rolled_back = reported.values().any(|vector| leadership.holds_more(vector));
-        if is_rolled_back {
-            Leadership::record_rollback(self.settings.host, out);
-            leadership.confirmation = None;
-            // It may have reused sequence numbers already.
-            let hints = reported.keys().map(|host| PeerMessage::Repair(RepairMessage::Hint(*host)));
-            out.extend(hints.map(|message| Output::Send { to: self.me, message }));
-            reported.values().for_each(|vector| leadership.catch_up.wanted.merge(vector));
-        } else {
-            reported.iter().for_each(|(host, vector)| leadership.primary.on_held(*host, vector, out));
-        }
+
+        let is_rolled_back = check.is_some_and(|check| self.conclude_rollback_check(&check, out));
         if is_rolled_back || self.has_wrong_lane() {
-            self.primary_mut().into_iter().for_each(|primary| primary.hand_back(&refusal, out));
+            let refusal = self.not_serving();
+            if let Some(primary) = self.primary_mut() {
+                primary.reject_open_requests(&refusal, out);
+            }
             self.begin_incarnation(out);
         }
+
         self.resume_retired_origin(out);
         self.note_incarnation();
+    }
+
+    /// Returns whether this machine was rolled back. If not, the reported vectors count as copies after all.
+    fn conclude_rollback_check(&mut self, check: &RollbackCheck, out: &mut Outputs) -> bool {
+        let State::Leading(leadership) = &mut self.state else { return false };
+        if !check.reported.values().any(|vector| leadership.holds_more(vector)) {
+            for (host, vector) in &check.reported {
+                leadership.primary.on_held(*host, vector, out);
+            }
+            return false;
+        }
+
+        Leadership::record_rollback(self.settings.host, out);
+        leadership.confirmation = None;
+        for (host, vector) in &check.reported {
+            // This host may have reused sequence numbers already, which only a repair can mend.
+            out.push(Output::Send { to: self.me, message: PeerMessage::Repair(RepairMessage::Hint(*host)) });
+            leadership.catch_up.wanted.merge(vector);
+        }
+        true
     }
 
     /// Handles a host's response to `VectorRequest`.
@@ -404,6 +435,7 @@ impl Serving {
         if comparison.is_some_and(|comparison| self.is_answer_awaited(now, comparison)) {
             return;
         }
+
         let State::Leading(leadership) = &mut self.state else { return };
         let is_new = leadership.primary.store_state().origin.is_none();
         let is_unconfirmed = leadership.comparison.take().is_some_and(|asked| asked.answered.len() < self.others.len());
@@ -417,7 +449,7 @@ impl Serving {
     pub(crate) fn note_incarnation(&mut self) {
         // If a sibling learned of this before the commit and took over, it would continue the old origin. The model in
         // tests/models finds that bug.
-        if self.open_epoch().is_some() && self.primary().is_some_and(Primary::has_begun) {
+        if self.open_epoch().is_some() && self.primary().is_some_and(Primary::is_origin_committed) {
             self.incarnation = Incarnation::Settled;
         }
     }
@@ -435,7 +467,7 @@ impl Serving {
     /// Stops serving, and rejects all open requests so that their clients retry at the next primary.
     pub(crate) fn step_down(&mut self, out: &mut Outputs) {
         if let State::Leading(mut leadership) = std::mem::replace(&mut self.state, State::Idle) {
-            leadership.primary.hand_back(&self.not_serving(), out);
+            leadership.primary.reject_open_requests(&self.not_serving(), out);
         }
     }
 
@@ -451,6 +483,7 @@ impl Serving {
             // The cause may be the lock instead: a deposed primary takes it once more, and may be stopped just then.
             blockers::kill_lock_holders(members, None, out);
         }
+
         let disk = match monitor.has_hung(now) {
             false if leadership.primary.is_writable() => Disk::Works,
             false => Disk::IsFull,
@@ -461,6 +494,7 @@ impl Serving {
         if before == disk {
             return;
         }
+
         match disk {
             Disk::Works => {
                 tracing::info!("the disk responds again");
@@ -473,7 +507,7 @@ impl Serving {
                 tracing::warn!("the disk does not respond, so other hosts serve the clients");
                 let event = Event::new(EventKind::Storage, "the disk did not respond", "sent clients to other hosts");
                 out.push(Output::Record(event));
-                leadership.primary.hand_back(&refusal, out);
+                leadership.primary.reject_open_requests(&refusal, out);
             }
         }
     }
@@ -508,13 +542,15 @@ impl Serving {
             State::TakingEpoch { since, next_check } => {
                 if now.mono >= *next_check {
                     *next_check = now.mono + limits::PROC_POLL_INTERVAL;
-                    let last = members.primary().map(|(process, _)| *process);
-                    let is_long = now.mono >= *since + limits::LOCK_HOLDER_TIMEOUT;
-                    blockers::kill_lock_holders(members, last.filter(|_| is_long), out);
+                    // A previous primary that still runs may only be finishing a commit, so it gets more time.
+                    let is_overdue = now.mono >= *since + limits::LOCK_HOLDER_TIMEOUT;
+                    let suspect = if is_overdue { members.primary().map(|(process, _)| *process) } else { None };
+                    blockers::kill_lock_holders(members, suspect, out);
                 }
             }
             State::Leading(leadership) => {
                 leadership.primary.handle_timeout(now, |host| members.is_up(host), out);
+
                 let Some(comparison) = &mut leadership.comparison else { return };
                 if now.mono >= comparison.ask_again {
                     comparison.ask_again = now.mono + ASK_AGAIN;

@@ -78,10 +78,13 @@ impl ClockError {
     fn find_bounds(&self) -> ClockBounds {
         let mut others: Vec<i64> = self.others.values().map(|peer| peer.ahead).collect();
         others.sort_unstable();
+
         // These are the medians. A clock outside them is contradicted by more than half of the known clocks.
         if let Some(low) = others.len().checked_sub(2).map(|others| others / 2) {
             return ClockBounds { low: others[low], high: others[others.len() - 1 - low], ..ClockBounds::default() };
         }
+
+        // With at most one other clock, only a leap beyond it and beyond all entries counts as an error.
         let Some(newest) = self.newest else { return ClockBounds::default() };
         let high = others.into_iter().fold(newest, i64::max);
         ClockBounds { high, tolerance: limits::CLOCK_LEAP_MAX, ..ClockBounds::default() }
@@ -93,8 +96,10 @@ impl ClockError {
         if !view.up {
             return;
         }
+
         let ahead = now.ahead(view.record.wall);
         self.others.entry(view.record.host).or_insert(PeerClock { ahead, behind: None }).observe(now, ahead);
+
         let bounds = self.find_bounds();
         let is_near = |one: i64, other: i64| one.abs_diff(other) < JITTER;
         let is_same = is_near(bounds.low, self.bounds.low) && is_near(bounds.high, self.bounds.high);
@@ -102,6 +107,7 @@ impl ClockError {
             self.bounds = bounds;
             out.push(Output::BoundClock(bounds));
         }
+
         let error = self.bounds.error(now);
         if error.abs_diff(self.logged) > micros(limits::CLOCK_ERROR_MAX) {
             tracing::warn!(ahead_s = error / 1_000_000, "this machine's clock differs from most hosts");

@@ -22,8 +22,10 @@ pub(crate) struct Detector {
     /// When the next heartbeat is expected.
     due: Instant,
     interval: Duration,
-    /// The worst recent delay of a heartbeat, and when that value was last set.
-    worst_delay: (Duration, Instant),
+    /// The worst recent delay of a heartbeat.
+    worst_delay: Duration,
+    /// When `worst_delay` was last raised or halved.
+    worst_delay_at: Instant,
     /// The delay that is always tolerated.
     tolerance_min: Duration,
     /// No silence is suspicious before this time.
@@ -37,7 +39,8 @@ impl Detector {
             sender: None,
             due: now + interval,
             interval,
-            worst_delay: (Duration::ZERO, now),
+            worst_delay: Duration::ZERO,
+            worst_delay_at: now,
             tolerance_min,
             trusted_until: now,
         }
@@ -55,18 +58,27 @@ impl Detector {
 
     /// Records a heartbeat from the process with boot id `sender`, which will send the next one after `interval`.
     pub(crate) fn on_heard(&mut self, now: Instant, sender: u64, interval: Duration) {
-        let late = now.since(self.due);
         // Learn only from ordinary delays. A new sender means a failover, and a long gap means a partition or a stop.
-        if self.sender.replace(sender) == Some(sender) && late < limits::SILENCE_MAX {
-            if now >= self.worst_delay.1 + limits::SILENCE_MEMORY {
-                self.worst_delay = (self.worst_delay.0 / 2, now);
-            }
-            if late >= self.worst_delay.0 {
-                self.worst_delay = (late, now);
-            }
+        let delay = self.lateness(now);
+        if self.knows(sender) && delay < limits::SILENCE_MAX {
+            self.learn_delay(now, delay);
         }
+
+        self.sender = Some(sender);
         self.interval = interval;
         self.restart_timeout(now);
+    }
+
+    /// Remembers a delay if it is the worst, and slowly forgets earlier ones.
+    fn learn_delay(&mut self, now: Instant, delay: Duration) {
+        if now >= self.worst_delay_at + limits::SILENCE_MEMORY {
+            self.worst_delay /= 2;
+            self.worst_delay_at = now;
+        }
+        if delay >= self.worst_delay {
+            self.worst_delay = delay;
+            self.worst_delay_at = now;
+        }
     }
 
     /// Restarts the timeout without recording a delay. Use this when another kind of message arrives, or after this
@@ -84,7 +96,7 @@ impl Detector {
     pub(crate) fn suspect_at(&self) -> Instant {
         // Tolerate one lost heartbeat, even if the interval is long.
         let lost = if self.sender.is_some() { self.interval * 3 / 2 } else { Duration::ZERO };
-        let tolerance = (self.worst_delay.0 * 2).max(lost).clamp(self.tolerance_min, limits::SILENCE_MAX);
+        let tolerance = (self.worst_delay * 2).max(lost).clamp(self.tolerance_min, limits::SILENCE_MAX);
         self.trusted_until.max(self.due + tolerance)
     }
 

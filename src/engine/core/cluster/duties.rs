@@ -90,12 +90,14 @@ impl Duties {
         let last_resort = self.is_last_resort(now, duty, members);
         let drained = members.is_drained(self.me) && !last_resort;
         let Some(election) = self.election_mut(duty) else { return Verdict::Same };
+
         // A drained process resigns at once, except as the primary. That serves until its successor has taken the
         // epoch, so that clients pause for only one commit.
         if drained && duty != Duty::Serve && election.leads() {
             election.resign(now, Epoch::ZERO);
             return Verdict::Lost;
         }
+
         let health = |process| if last_resort { members.liveness(now, process) } else { members.health(now, process) };
         election.evaluate(now, &health, out)
     }
@@ -162,9 +164,12 @@ impl Duties {
         members: &Membership,
         out: &mut Outputs,
     ) -> Verdict {
-        let accepts_claim = self.accepts_claim(now, from, duty, members);
-        let election = self.election_mut(duty).filter(|_| accepts_claim);
-        let verdict = election.map_or(Verdict::Same, |election| election.on_coordinator(from, epoch, out));
+        if !self.accepts_claim(now, from, duty, members) {
+            return Verdict::Same;
+        }
+        let Some(election) = self.election_mut(duty) else { return Verdict::Same };
+
+        let verdict = election.on_coordinator(from, epoch, out);
         self.await_unseen_primary(now, duty, verdict, members)
     }
 
@@ -178,11 +183,14 @@ impl Duties {
         members: &Membership,
         out: &mut Outputs,
     ) -> Verdict {
+        if !self.accepts_claim(now, from, duty, members) {
+            return Verdict::Same;
+        }
+        let Some(election) = self.election_mut(duty) else { return Verdict::Same };
+
         let claims = if heartbeat.duties.contains(&duty) { Claims::Yes } else { Claims::No };
         let epoch = if duty == Duty::Serve { heartbeat.epoch } else { Epoch::ZERO };
-        let accepts_claim = self.accepts_claim(now, from, duty, members);
-        let election = self.election_mut(duty).filter(|_| accepts_claim);
-        let verdict = election.map_or(Verdict::Same, |election| election.on_heartbeat(from, claims, epoch, out));
+        let verdict = election.on_heartbeat(from, claims, epoch, out);
         self.await_unseen_primary(now, duty, verdict, members)
     }
 

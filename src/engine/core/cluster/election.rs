@@ -164,6 +164,8 @@ impl Election {
         out: &mut Outputs,
     ) -> Verdict {
         self.moved_at.take_if(|at| now >= *at + limits::DUTY_HOLD);
+
+        // Keep a leader that is fit, or whose suspicion comes too soon after the last one.
         let mut cause = Cause::Vacancy;
         if let Some(leader) = self.leader.filter(|leader| *leader != self.me) {
             match health(leader) {
@@ -175,6 +177,7 @@ impl Election {
             self.leader = None;
             self.state = State::Following;
         }
+
         if self.leads() {
             return Verdict::Same;
         }
@@ -182,6 +185,8 @@ impl Election {
             self.state = State::Following;
             return Verdict::Same;
         }
+
+        // The duty is vacant, and this process could take it.
         match self.state {
             State::Listening { until } if now < until && !self.alone(health) => Verdict::Same,
             State::Asking { until } if now >= until => self.win(),
@@ -222,10 +227,12 @@ impl Election {
         if cause == Cause::Suspicion {
             self.moved_at = Some(now);
         }
+
         let higher_ranked = self.higher_ranked(health);
         if higher_ranked.is_empty() {
             return self.win();
         }
+
         let message = PeerMessage::Election { duty: self.duty };
         out.extend(higher_ranked.into_iter().map(|to| Output::Send { to, message: message.clone() }));
         self.state = State::Asking { until: now + limits::ELECTION_WAIT };
@@ -283,6 +290,8 @@ impl Election {
         if from == self.me || self.place(from) == usize::MAX {
             return Verdict::Same;
         }
+
+        // Two processes claim the duty. If this one keeps it, the other must learn that.
         if self.leads() && !self.yields_to(from, epoch) {
             if self.state == State::Leading {
                 out.push(Output::Send { to: from, message: self.claim() });
@@ -292,6 +301,8 @@ impl Election {
         if self.duty == Duty::Serve && epoch < self.epoch {
             return Verdict::Same;
         }
+
+        // The claim is accepted.
         let verdict = match (self.leads(), self.leader == Some(from)) {
             (true, _) => Verdict::Lost,
             // A primary keeps no state between epochs, so the same process counts as a new leader.

@@ -219,8 +219,10 @@ impl Membership {
         let restarted = pid != 0 && sibling.pid != 0 && pid != sibling.pid;
         let was_down = matches!(sibling.life, Life::Dead | Life::Left);
         let is_down = matches!(life, Life::Dead | Life::Left);
+
         sibling.life = life;
         sibling.pid = pid;
+
         // A drain ends with the drained process, in whichever state its replacement is first seen.
         if restarted || is_down {
             sibling.drain = Drain::No;
@@ -234,6 +236,7 @@ impl Membership {
         if is_down || (life == Life::Up && (restarted || was_down)) {
             sibling.duties.clear();
         }
+
         if restarted || is_down { Ended::Yes } else { Ended::No }
     }
 
@@ -311,6 +314,7 @@ impl Membership {
         if view.record.host == self.host {
             return Changed::No;
         }
+
         let known = self.views.get_mut(&view.record.host);
         let up = match source {
             ViewSource::Itself => true,
@@ -321,10 +325,12 @@ impl Membership {
             self.views.insert(view.record.host, HostView { up, ..view });
             return Changed::Yes;
         };
+
         // The relay decides whether the host is up, even if this process already has a newer record.
         if view.record.version <= known.record.version && source != ViewSource::OwnRelay {
             return Changed::No;
         }
+
         let mut changed = std::mem::replace(&mut known.up, up) != up;
         if view.record.version >= known.record.version {
             changed |= !has_same_routing(&known.record, &view.record);

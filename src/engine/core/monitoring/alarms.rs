@@ -28,20 +28,25 @@ pub(crate) fn alarms(
     let mut alarms = Vec::new();
     let files = topology_files(&cluster.hosts);
     let cut = cut_links(hosts, &files);
+
+    // A host that only seems down because of a cut link gets the alarm about that link instead.
     let is_hidden = |host: &HostStatus| !host.up && cut.iter().any(|(one, other)| [*one, *other].contains(&host.name));
     for host in hosts.iter().filter(|host| !is_hidden(host)) {
         let view = cluster.hosts.iter().find(|view| view.record.host == host.name);
         host_alarms(host, view.map(|view| view.record.fitness), &mut alarms);
     }
+
     let next = "run `gaggle doctor` on both machines";
     alarms.extend(cut.iter().map(|(one, other)| {
         Outlier::Pair(*one, *other).alarm("link_cut", format!("{one} and {other} cannot reach each other: {next}"))
     }));
+
     // Masters or gateways may be running on a host that a cut link hides from this one.
     if !hosts.iter().any(is_hidden) {
         alarms.extend(masters_alarm(cluster.topology, hosts));
         alarms.extend(gateways_alarm(cluster.topology, hosts).map(|text| ActiveAlarm::new("no_gateway", text)));
     }
+
     topology_alarms(&files, &mut alarms);
     network_alarms(hosts, &files, &mut alarms);
     difference_alarms(hosts, differences, &mut alarms);
@@ -59,22 +64,36 @@ const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle do
 /// A host that seems down from here counts as live if a third one receives from it. A host that has just returned has
 /// not reported on its links yet, and is left out.
 fn cut_links(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>) -> Vec<(HostId, HostId)> {
-    let receives = |by: &HostStatus, of: &HostStatus| {
-        let links = by.report.iter().flat_map(|report| &report.health.heard);
-        links.filter(|_| by.up).find(|heard| heard.host == of.name).map(|heard| !heard.is_silent())
-    };
-    let is_cut = |one: &HostStatus, other: &HostStatus| {
-        // With different topology files, the cause may be a wrong address, which has its own alarm.
-        if other.up && files.get(&one.name) != files.get(&other.name) {
-            return false;
+    let mut cut = Vec::new();
+    for (place, one) in hosts.iter().enumerate() {
+        for other in &hosts[place + 1..] {
+            if misses(one, other, hosts, files) || misses(other, one, hosts, files) {
+                cut.push((one.name, other.name));
+            }
         }
-        let is_alive = || hosts.iter().any(|third| receives(third, other) == Some(true));
-        receives(one, other) == Some(false) && if other.up { receives(other, one).is_some() } else { is_alive() }
-    };
-    let pairs =
-        hosts.iter().enumerate().flat_map(|(place, one)| hosts[place + 1..].iter().map(move |other| (one, other)));
-    let cut = pairs.filter(|(one, other)| is_cut(one, other) || is_cut(other, one));
-    cut.map(|(one, other)| (one.name, other.name)).collect()
+    }
+    cut
+}
+
+/// Whether `one` gets no heartbeats from `other`, although that host is alive.
+fn misses(one: &HostStatus, other: &HostStatus, hosts: &[HostStatus], files: &BTreeMap<HostId, u32>) -> bool {
+    if receives(one, other) != Some(false) {
+        return false;
+    }
+    if !other.up {
+        return hosts.iter().any(|third| receives(third, other) == Some(true));
+    }
+    // With different topology files, the cause may be a wrong address, which has its own alarm.
+    files.get(&one.name) == files.get(&other.name) && receives(other, one).is_some()
+}
+
+/// Whether a host gets the heartbeats of another; `None` if it is down, or has not reported on that link.
+fn receives(by: &HostStatus, of: &HostStatus) -> Option<bool> {
+    if !by.up {
+        return None;
+    }
+    let link = by.report.as_ref()?.health.heard.iter().find(|heard| heard.host == of.name)?;
+    Some(!link.is_silent())
 }
 
 fn masters_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<ActiveAlarm> {
@@ -107,6 +126,7 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Act
     if !host.up {
         return raise(HOST_DOWN, format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
     }
+
     let nothing = HostHealth::default();
     let health = host.report.as_ref().map_or(&nothing, |report| &report.health);
     if host.serving.is_none() {
@@ -118,6 +138,7 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Act
     for text in host.processes.iter().filter_map(|process| process_alarm(host, process, health)) {
         raise("process", text);
     }
+
     let missing = health.missing.max(if host.lag > limits::LAG_ALARM { host.lag } else { 0 });
     // A host that begins with an empty disk learns only after a moment that others have entries.
     let lacks_most = host.lacks_most();
@@ -131,6 +152,7 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Act
     } else if (lacks_most || fitness == Some(Fitness::CatchingUp)) && host.serving.is_some() {
         raise("lag", format!("{name} is catching up: `gaggle status --watch` shows its progress"));
     }
+
     if health.disk == DiskSpace::Full || fitness == Some(Fitness::DiskFull) {
         raise(
             "disk_space",
@@ -198,6 +220,7 @@ fn outliers(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) ->
         let differing = hosts.iter().filter(|other| **other != host && differ(**other, host).is_some());
         differing.count() * 2 > hosts.len() - 1
     };
+
     let mut found = BTreeMap::new();
     for (place, one) in hosts.iter().enumerate() {
         for other in &hosts[place + 1..] {
@@ -207,6 +230,7 @@ fn outliers(hosts: &[HostId], differ: impl Fn(HostId, HostId) -> Option<i64>) ->
                 (false, true) => (Outlier::One(*other), more),
                 (true, true) | (false, false) => (Outlier::Pair(*one, *other), more),
             };
+
             let most = found.entry(outlier).or_insert(more);
             if more.abs() > most.abs() {
                 *most = more;
@@ -242,6 +266,7 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
         heard.extend(links.filter(|other| !other.is_silent()).map(|other| ((host.name, other.host), *other)));
     }
     let up: Vec<HostId> = hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
+
     let lost = |one, other| {
         // With different topology files, packets may go to a wrong address and only seem lost.
         if files.get(&one) != files.get(&other) {
@@ -264,6 +289,7 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
             },
         )
     }));
+
     let next = "check time synchronization with `timedatectl`";
     alarms.extend(outliers(&up, |one, other| skew(&heard, one, other)).into_iter().map(|(outlier, us)| {
         let by = jiff::SignedDuration::from_secs(us.saturating_abs().saturating_add(500_000) / 1_000_000);
@@ -299,15 +325,18 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
     let up = hosts.iter().filter(|view| view.up).map(|view| &view.record);
     let mut ahead: Vec<i64> = up.map(|record| micros(record.version.wall()) - micros(record.wall)).collect();
     ahead.sort_unstable();
+
     // Use the median that is nearer to zero, so that there is no alarm if half of the clocks agree with the dates.
     let low = ahead.get(ahead.len().checked_sub(1)? / 2)?;
     let high = ahead.get(ahead.len() / 2)?;
     let days = 0.clamp(*low, *high) / i64::try_from(DAY.as_micros()).unwrap_or(i64::MAX);
+
     let by = days.abs();
     let next = "check each machine's clock with `timedatectl`";
     let mut versions = statuses.iter().filter_map(|host| host.report.as_ref()).map(|report| report.wire);
     let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < capability::CALENDAR);
     let credible = hosts.iter().filter(|view| view.up && view.record.wall >= CREDIBLE_SINCE).count();
+
     if days >= DATE_OFF_DAYS && (has_older || credible * 2 <= statuses.len().max(hosts.len())) {
         Some(format!(
             "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. Dates are corrected once all hosts are upgraded and most are reachable"
@@ -341,6 +370,7 @@ fn difference_alarms(
             alarms.push(Outlier::Pair(one, other).alarm("diverged", text));
         }
     }
+
     let differ = |one: HostId, other: HostId| states.contains(&(one.min(other), one.max(other))).then_some(1);
     alarms.extend(outliers(&hosts, differ).into_keys().map(|outlier| {
         outlier.alarm(

@@ -135,12 +135,14 @@ impl Monitor {
     /// The host's current health, for its report.
     pub(crate) fn report(&mut self, now: Instant, drained: Vec<ProcessId>) -> HostHealth {
         self.full_until.take_if(|until| now >= *until);
+
         let commit = self.commit_time(now);
         let max = if self.is_slow { limits::COMMIT_SLOW / 2 } else { limits::COMMIT_SLOW };
         // The commits of an import are slow on any disk, and a quiet site has no later ones. So the probe must agree. It syncs
         // once, and a commit up to twice.
         let is_confirmed = self.probes.iter().all(|took| *took >= max / 2) || self.busy_for(now) > limits::COMMIT_HANGS;
         self.is_slow = commit >= max && is_confirmed;
+
         let (heard_at, heard) = &self.heard;
         HostHealth {
             disk_free: self.disk_free,

@@ -62,9 +62,11 @@ impl Link {
         self.current.last = self.current.last.max(number);
         self.current.heard += 1;
         self.last = now.mono;
+
         let micros = |wall: Wall| i64::try_from(wall.0).unwrap_or(i64::MAX);
         let ahead = theirs.map(|theirs| micros(theirs).saturating_sub(micros(now.wall)));
         self.current.clock_us = ahead.map_or(self.current.clock_us, |ahead| ahead.max(self.current.clock_us));
+
         if now.mono.since(self.current.since) >= limits::HEARING_WINDOW && self.current.sent() >= WINDOW_MIN {
             self.before = [Some(self.current), self.before[0]];
             self.current = Window::new(now.mono, self.current.last + 1);
@@ -93,9 +95,9 @@ impl Link {
 
 /// The measurements of this relay's links from all other hosts.
 #[derive(Debug, Default)]
-pub(crate) struct Hearing(BTreeMap<HostId, Link>);
+pub(crate) struct LinkQuality(BTreeMap<HostId, Link>);
 
-impl Hearing {
+impl LinkQuality {
     /// Records a heartbeat or pulse from a host's relay. `theirs` is the sender's wall time, if it was included.
     pub(crate) fn on_heartbeat(&mut self, now: Now, host: HostId, number: u64, theirs: Option<Wall>) {
         let new =
@@ -117,35 +119,44 @@ mod tests {
 
     /// Receives ten seconds of heartbeats, except the lost ones, from a host whose clock is `ahead` by that many
     /// microseconds.
-    fn receive(hearing: &mut Hearing, begin: u64, ahead: i64, is_lost: impl Fn(u64) -> bool) -> Option<HeardHost> {
+    fn receive(
+        link_quality: &mut LinkQuality,
+        begin: u64,
+        ahead: i64,
+        is_lost: impl Fn(u64) -> bool,
+    ) -> Option<HeardHost> {
         for number in (begin..begin + 400).filter(|number| !is_lost(*number)) {
             let sent = number * 25;
             // Every second heartbeat is delayed by 300 ms.
             let theirs = Wall(u64::try_from(i64::try_from(sent * 1_000).unwrap() + ahead).unwrap());
-            hearing.on_heartbeat(at(sent + number % 2 * 300), "b".parse().unwrap(), number, Some(theirs));
+            link_quality.on_heartbeat(at(sent + number % 2 * 300), "b".parse().unwrap(), number, Some(theirs));
         }
-        hearing.report(at((begin + 400) * 25).mono).first().copied()
+        link_quality.report(at((begin + 400) * 25).mono).first().copied()
     }
 
     #[test]
     fn only_sustained_loss_is_reported() {
         let lost = |found: Option<HeardHost>| found.unwrap().lost_percent;
-        let mut hearing = Hearing::default();
-        assert_eq!(lost(receive(&mut hearing, 1_000, 0, |_| false)), 0);
-        assert_eq!(lost(receive(&mut hearing, 1_400, 0, |number| (1_500..1_530).contains(&number))), 0, "for a moment");
-        let third = lost(receive(&mut hearing, 1_800, 0, |number| number % 3 == 0));
+        let mut link_quality = LinkQuality::default();
+        assert_eq!(lost(receive(&mut link_quality, 1_000, 0, |_| false)), 0);
+        assert_eq!(
+            lost(receive(&mut link_quality, 1_400, 0, |number| (1_500..1_530).contains(&number))),
+            0,
+            "for a moment"
+        );
+        let third = lost(receive(&mut link_quality, 1_800, 0, |number| number % 3 == 0));
         assert!((30..=36).contains(&third), "{third}");
-        assert_eq!(lost(receive(&mut hearing, 2_200, 0, |_| false)), 0);
-        assert_eq!(lost(receive(&mut hearing, 5, 0, |_| false)), 0, "another relay begins to count");
+        assert_eq!(lost(receive(&mut link_quality, 2_200, 0, |_| false)), 0);
+        assert_eq!(lost(receive(&mut link_quality, 5, 0, |_| false)), 0, "another relay begins to count");
     }
 
     #[test]
     fn the_clock_offset_ignores_delayed_heartbeats() {
-        let mut hearing = Hearing::default();
+        let mut link_quality = LinkQuality::default();
         let day = 86_400_000_000;
-        assert_eq!(receive(&mut hearing, 1_000, 0, |_| false).unwrap().clock_us, 0);
-        assert_eq!(receive(&mut hearing, 1_400, day, |_| false).unwrap().clock_us, day);
-        assert_eq!(receive(&mut hearing, 1_800, -5_000_000, |_| false).unwrap().clock_us, -5_000_000);
-        assert_eq!(hearing.report(at(900_000).mono), [], "not heard any more");
+        assert_eq!(receive(&mut link_quality, 1_000, 0, |_| false).unwrap().clock_us, 0);
+        assert_eq!(receive(&mut link_quality, 1_400, day, |_| false).unwrap().clock_us, day);
+        assert_eq!(receive(&mut link_quality, 1_800, -5_000_000, |_| false).unwrap().clock_us, -5_000_000);
+        assert_eq!(link_quality.report(at(900_000).mono), [], "not heard any more");
     }
 }

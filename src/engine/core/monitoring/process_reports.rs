@@ -71,7 +71,7 @@ impl ProcessReports {
         report.gauges.extend(self.store_version.map(|version| Gauge::from_parts(VERSION_GAUGE.into(), version.into())));
         let is_news = !self.own.as_ref().is_some_and(|own| is_alike(own, &report));
         self.own = Some(report);
-        self.own.clone().filter(|_| is_news)
+        if is_news { self.own.clone() } else { None }
     }
 
     /// Sets the store's version in this process's report. Returns the report if that has changed it.
@@ -138,19 +138,21 @@ impl ProcessReports {
         if self.own.is_none() {
             return health;
         }
+
         for (host, process) in status.hosts.iter().flat_map(|host| host.processes.iter().map(move |one| (host, one))) {
-            let report = self.get(now, process.id).filter(|_| host.up && process.life == Life::Up);
+            let report = if host.up && process.life == Life::Up { self.get(now, process.id) } else { None };
             health.processes.extend(report.cloned());
-            if topology.process(process.id).is_some_and(|spec| spec.http.is_some()) {
-                let gateway = report.and_then(|report| report.gateway.clone());
-                let gateway = gateway.or_else(|| self.silence(status, host, process).map(GatewayReport::closed));
-                health.gateways.extend(gateway.map(|gateway| {
-                    build!(GatewayStatus {
-                        problem: gateway.problem,
-                        is_listening: gateway.is_listening,
-                        certificate_expires: gateway.certificate_expires,
-                        ..GatewayStatus::from_parts(process.id, host.name, gateway.connections)
-                    })
+
+            if topology.process(process.id).is_none_or(|spec| spec.http.is_none()) {
+                continue;
+            }
+            let reported = report.and_then(|report| report.gateway.clone());
+            if let Some(gateway) = reported.or_else(|| self.silence(status, host, process).map(GatewayReport::closed)) {
+                health.gateways.push(build!(GatewayStatus {
+                    problem: gateway.problem,
+                    is_listening: gateway.is_listening,
+                    certificate_expires: gateway.certificate_expires,
+                    ..GatewayStatus::from_parts(process.id, host.name, gateway.connections)
                 }));
             }
         }
@@ -186,6 +188,7 @@ impl ProcessReports {
             let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
             is_due.then(|| ActiveAlarm { key: format!("gateway {}", problem.code), host: Some(gateway.host), text })
         });
+
         // An alarm that several hosts raise is listed once, without a host.
         let mut others: BTreeMap<&Alarm, Option<HostId>> = BTreeMap::new();
         let mut suspicion = None;
@@ -198,6 +201,7 @@ impl ProcessReports {
                 others.entry(alarm).or_insert(host).take_if(|first| Some(*first) != host);
             }
         }
+
         let active =
             |(alarm, host): (&Alarm, _)| ActiveAlarm { key: alarm.code.clone(), host, text: alarm.to_string() };
         gateways.chain(others.into_iter().map(active)).collect()

@@ -59,23 +59,16 @@ struct StateDiffers {
 impl Reports {
     /// Starts with no reports and no known peer versions.
     pub(crate) fn new(host: HostId, ours: Versions, now: Instant) -> Self {
-        let versions = BTreeMap::new();
-        let known = BTreeMap::new();
-        let differing = BTreeSet::new();
-        let seen_held = BTreeSet::new();
-        let state_differs = BTreeMap::new();
-        let announced = BTreeMap::new();
-        let agreed = (Epoch::ZERO, VERSION_OLDEST);
         Self {
             host,
             ours,
-            versions,
-            known,
-            differing,
-            seen_held,
-            state_differs,
-            announced,
-            agreed,
+            versions: BTreeMap::new(),
+            known: BTreeMap::new(),
+            differing: BTreeSet::new(),
+            seen_held: BTreeSet::new(),
+            state_differs: BTreeMap::new(),
+            announced: BTreeMap::new(),
+            agreed: (Epoch::ZERO, VERSION_OLDEST),
             started: now,
             due: now,
         }
@@ -136,35 +129,40 @@ impl Reports {
         own: &HostRecord,
         others: impl Iterator<Item = &'a HostRecord>,
     ) {
-        let is_known = |record: &HostRecord| record.digest != Digest::default();
         for other in others {
             self.forget_lost(other);
-            if other.vector.is_empty() {
-                // There is nothing to compare, for example because the host has just started.
-                continue;
-            }
-            let is_comparable = other.vector == own.vector
-                && is_known(own)
-                && is_known(other)
-                && digests_are_comparable(own.digest, other.digest);
-            if is_comparable && other.digest != own.digest {
-                let seen = StateDiffers { at: now, epoch: other.epoch, vector: other.vector.clone() };
-                if self.state_differs.insert(other.host, seen).is_none() {
-                    tracing::error!(with = %other.host, "another host has the same entries but different state");
-                }
-            } else {
-                let is_over = |seen: &StateDiffers| {
-                    is_comparable || other.epoch < seen.epoch || !other.vector.covers(&seen.vector)
-                };
-                if self.state_differs.get(&other.host).is_some_and(is_over) {
-                    self.state_differs.remove(&other.host);
-                }
-            }
+            self.compare_state(now, own, other);
         }
         self.state_differs.retain(|_, seen| now.since(seen.at) < limits::STATE_DIFFERENCE_MEMORY);
+
+        // Reports list these differences beside those of the log.
         self.differing.retain(|one| one.upto.seq != Seq::ZERO || one.with == self.host);
         let states: Vec<Difference> = self.state_differs.keys().map(|with| self.state_difference(*with)).collect();
         self.differing.extend(states);
+    }
+
+    /// Notes or clears a difference from the state of one host.
+    fn compare_state(&mut self, now: Instant, own: &HostRecord, other: &HostRecord) {
+        if other.vector.is_empty() {
+            // There is nothing to compare, for example because the host has just started.
+            return;
+        }
+
+        let are_known = own.digest != Digest::default() && other.digest != Digest::default();
+        let is_comparable = other.vector == own.vector && are_known && digests_are_comparable(own.digest, other.digest);
+        if is_comparable && other.digest != own.digest {
+            let seen = StateDiffers { at: now, epoch: other.epoch, vector: other.vector.clone() };
+            if self.state_differs.insert(other.host, seen).is_none() {
+                tracing::error!(with = %other.host, "another host has the same entries but different state");
+            }
+            return;
+        }
+
+        let Some(seen) = self.state_differs.get(&other.host) else { return };
+        let is_replaced = other.epoch < seen.epoch || !other.vector.covers(&seen.vector);
+        if is_comparable || is_replaced {
+            self.state_differs.remove(&other.host);
+        }
     }
 
     /// Drops differences in blocks that the other host once held and has since lost with its disk.
@@ -280,7 +278,9 @@ impl Reports {
         out: &mut Outputs,
     ) {
         let version = self.reported_version(now, host);
-        if let Some((_, report)) = self.known.get(&host).filter(|_| version > VERSION_OLDEST) {
+        if version > VERSION_OLDEST
+            && let Some((_, report)) = self.known.get(&host)
+        {
             send(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);
         }
     }

@@ -41,6 +41,7 @@ fn host_status(spec: &HostSpec, view: Option<&HostView>, everything: u64) -> Hos
     let live = view.filter(|view| view.up).map(|view| &view.record);
     let (serving, relaying, directing) =
         live.map_or((None, None, None), |record| (record.serving, record.relaying, record.directing));
+
     // A heartbeat may omit the list of processes to save space. None of them is known to be dead then.
     let unlisted = if live.is_some_and(|record| record.processes.is_empty()) { Life::Up } else { Life::Dead };
     let processes = spec.processes.iter().map(|process| {
@@ -56,6 +57,7 @@ fn host_status(spec: &HostSpec, view: Option<&HostView>, everything: u64) -> Hos
             duties: held.map(|(duty, _)| duty).collect(),
         }
     });
+
     HostStatus {
         name: spec.id,
         up: live.is_some(),

@@ -49,6 +49,7 @@ impl Transitions {
             out.push(Output::Record(event));
         }
         self.duties = duties;
+
         let mut outage = |found: String, done: &str| {
             if self.duties.contains(&Duty::Relay) {
                 out.push(Output::Record(Event::new(EventKind::Outage, found, done)));
@@ -65,6 +66,7 @@ impl Transitions {
                 (_, _) => {}
             }
         }
+
         for (process, life) in members.siblings() {
             if matches!(life, Life::Up | Life::Stopped) {
                 self.running.insert(process);

@@ -3,6 +3,7 @@
 use super::Node;
 use crate::core::io::{Output, Outputs, Rank, ReadId};
 use crate::core::requests::feeds::NewFeed;
+use crate::core::requests::sessions::Sessions;
 use crate::core::requests::waiting_requests::ClientRequest;
 use crate::core::share::Share;
 use crate::dispatch::query::{is_for_operators, reads_secrets};
@@ -24,6 +25,30 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out: &mut Outputs) {
     let frame = ServerFrame::Response { number, token: SessionToken::default(), result };
     out.push(Output::Reply { client, frame });
+}
+
+/// Drops the names that would get no response. They could occupy a megabyte while the request waits.
+fn truncate_names(body: &mut RequestBody) {
+    if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
+    | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = body
+    {
+        names.truncate(limits::ANSWER_PEOPLE_MAX);
+        names.shrink_to_fit();
+    }
+}
+
+/// Counts a registration, or an attempt with a password or a code, against its rate limit.
+fn count_attempts(sessions: &mut Sessions, now: Instant, client: ClientId, op: &Operation) -> Result<(), Refusal> {
+    if matches!(op, Operation::Register(_)) {
+        sessions.register(now, client)?;
+    }
+    if op.presents_code() {
+        sessions.count_code_attempt(now, client)?;
+    }
+    if let Some(password) = op.second_factor_guess() {
+        sessions.count_second_factor_attempt(now, password)?;
+    }
+    Ok(())
 }
 
 impl Node {
@@ -70,6 +95,7 @@ impl Node {
                 Err(refusal) => Err(refusal),
             },
         };
+
         respond(client, number, result, out);
     }
 
@@ -84,58 +110,52 @@ impl Node {
     ) -> Result<(), Refusal> {
         self.check_has_data(now.mono)?;
         self.check_length(&request.token.vector)?;
-        if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
-        | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = &mut request.body
-        {
-            // Further names would get no response, and could occupy a megabyte while the request waits.
-            names.truncate(limits::ANSWER_PEOPLE_MAX);
-            names.shrink_to_fit();
-        }
+        truncate_names(&mut request.body);
+
         let query = request.body.query();
-        let is_import = request.body.is_import();
         let query = query.as_deref();
-        let op = request.body.operation().filter(|_| !is_import);
+        let is_import = request.body.is_import();
+        let op = if is_import { None } else { request.body.operation() };
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
             self.check_length(since)?;
         }
+
+        let is_operator = self.sessions.is_operator(client);
         // Attached profiles have their preferences, which only gateways may read.
-        let wants_accounts = terms.is_some_and(|terms| terms.with_accounts.is_some());
-        if wants_accounts && !self.sessions.is_operator(client) {
+        if !is_operator && terms.is_some_and(|terms| terms.with_accounts.is_some()) {
             let message = "only processes of the cluster may send requests for another user";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
-        if (is_import || query.is_some_and(is_for_operators)) && !self.sessions.is_operator(client) {
+        if !is_operator && (is_import || query.is_some_and(is_for_operators)) {
             let message =
                 "only operators may import, export, and read secret records: run it on a machine of the cluster";
             return Err(Refusal::new(ErrorCode::NotOperator, message));
         }
+
         // Processes poll in their own name. That opens no session, or the host would never be idle.
-        let (key, share) = if query.is_some() && request.key.is_none() && self.sessions.is_operator(client) {
+        let (key, share) = if is_operator && query.is_some() && request.key.is_none() {
             (operator_key(), Share::Key(operator_id()))
         } else {
             self.sessions.log_in(now.mono, client, request.key)?
         };
-        let is_registration = matches!(op.as_deref(), Some(Operation::Register(_)));
-        let presents_code = op.as_deref().is_some_and(Operation::presents_code);
-        let guess = op.as_deref().and_then(Operation::second_factor_guess);
+
         // Some requests are unsafe on a lagging host. A name that seems free may be taken, a key or password may have
         // been revoked, and a recipient or a default visibility may be unknown.
-        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
+        let needs_all = op.as_deref().is_some_and(|op| !op.tolerates_lag())
             || request.body.action().is_some_and(|action| !action.tolerates_lag())
             || query.is_some_and(reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
             return Err(behind);
         }
+
         let is_cut_off = self.members.views().filter(|view| view.up).count() + 1 < self.config.topology.hosts.len();
         let terms = terms.map(|terms| self.without_needless_backdating(terms));
         let Some(primary) = self.serving.open_primary() else { return Err(self.not_serving()) };
-        if is_registration {
-            self.sessions.register(now.mono, client)?;
+
+        // Attempts count only now, so that a client loses none to a failover.
+        if let Some(op) = op {
+            count_attempts(&mut self.sessions, now.mono, client, &op)?;
         }
-        if presents_code {
-            self.sessions.count_code_attempt(now.mono, client)?;
-        }
-        guess.map_or(Ok(()), |password| self.sessions.count_second_factor_attempt(now.mono, password))?;
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request, terms }, out);
         Ok(())
     }
@@ -158,11 +178,13 @@ impl Node {
         if length <= limits::TOKEN_ORIGINS_MAX {
             return Ok(());
         }
+
         let Some(primary) = self.serving.primary() else { return Err(self.not_serving()) };
         // A host that is being refilled has few origins yet.
         let others = self.config.topology.hosts.iter().filter_map(|host| primary.held_by(host.id));
         let known = others.chain([&primary.store_state().vector]).map(VersionVector::len).max().unwrap_or(0);
         let max = limits::TOKEN_ORIGINS_MAX.max(known + limits::TOKEN_ORIGINS_MAX / 2);
+
         let message = format!("a token or cursor names {length} origins, more than {max}");
         if length <= max { Ok(()) } else { Err(Refusal::new(ErrorCode::BadRequest, message)) }
     }
@@ -234,12 +256,15 @@ impl Node {
             // Another primary has taken over, so the result may be newer than this process's high watermark.
             self.on_deposed(now, epoch, out);
         }
+
         // A read that began in an earlier epoch may have been for a command, whose response this primary does not have.
         let may_be_result = matches!(result, Ok(Response::Queried(_)));
         let primary = self.serving.primary_mut().filter(|primary| !may_be_result || primary.is_reading(client, number));
         let Some(primary) = primary else {
             return respond(client, number, Err(self.not_serving()), out);
         };
+
+        // Preferences are private, and only a gateway knows whom it may show them.
         if !self.sessions.is_operator(client) {
             if let Ok(Response::Answer(Answer::People { people, .. })) = &mut result {
                 people.iter_mut().for_each(|profile| profile.preferences.clear());
@@ -247,6 +272,7 @@ impl Node {
                 profiles.iter_mut().for_each(|profile| profile.preferences.clear());
             }
         }
+
         let result = primary.response_with(client, number, result);
         let token = primary.on_query_done(client, number);
         let frame = ServerFrame::Response { number, token, result };
@@ -271,19 +297,21 @@ impl Node {
 
     /// Opens a stream at the primary, or ends it at once with an error.
     pub(super) fn on_feed(&mut self, now: Now, new: NewFeed, out: &mut Outputs) {
-        let checked = self
-            .check_length(&new.seen)
-            .and_then(|()| self.check_length(&new.since))
-            .and(self.check_has_data(now.mono));
-        let caller = checked.and_then(|()| self.sessions.log_in(now.mono, new.client, new.request.key));
-        let refusal = match (caller, self.serving.open_primary()) {
-            (Ok((key, share)), Some(primary)) => {
-                return primary.open_feed(now.mono, new, key, share, out);
-            }
-            (Ok(_), None) => self.not_serving(),
-            (Err(refusal), _) => refusal,
-        };
-        out.push(Output::Feed { feed: new.id, frame: FeedFrame::Ended(refusal) });
+        let feed = new.id;
+        if let Err(refusal) = self.try_open_feed(now.mono, new, out) {
+            out.push(Output::Feed { feed, frame: FeedFrame::Ended(refusal) });
+        }
+    }
+
+    fn try_open_feed(&mut self, now: Instant, new: NewFeed, out: &mut Outputs) -> Result<(), Refusal> {
+        self.check_length(&new.seen)?;
+        self.check_length(&new.since)?;
+        self.check_has_data(now)?;
+        let (key, share) = self.sessions.log_in(now, new.client, new.request.key)?;
+
+        let Some(primary) = self.serving.open_primary() else { return Err(self.not_serving()) };
+        primary.open_feed(now, new, key, share, out);
+        Ok(())
     }
 
     /// Drops the state of a client that has disconnected.

@@ -24,10 +24,12 @@ impl Node {
         let own = self.own_record(now);
         let director = self.current_director(now);
         let cluster = self.members.cluster(&self.config.topology, own, director);
+
         let (mut status, mut of_hosts) = cluster_status(now.mono, &cluster, &self.reports);
         let mut health = self.process_reports.health(now.mono, &self.config.topology, &status);
         health.starting = self.is_starting(now, &status).then_some(true);
         health.steady = self.steady_clock.read(now);
+
         if health.is_suspect() {
             // A host without a source is not catching up, and the operator must not wait for that.
             let is_waiting = |host| {
@@ -37,10 +39,12 @@ impl Node {
             of_hosts.retain(|alarm| !alarm.key.starts_with("lag ") || !is_waiting(alarm.host));
             status.alarms = of_hosts.iter().map(|alarm| alarm.text.clone()).collect();
         }
+
         if rank != Rank::Operator {
             redact(&mut health);
             status = without_machine_details(status);
         }
+
         let alarms = self.process_reports.alarms(&status, &health);
         status.alarms.extend(alarms.iter().map(|alarm| alarm.text.clone()));
         health.alarms = [of_hosts, alarms].concat();
@@ -69,7 +73,10 @@ impl Node {
     /// Whether to accept a report about `process` from `from`. A process may report on itself, a remote process on its
     /// own host, and the local relay on any process.
     fn may_report_on(&self, from: ProcessId, process: ProcessId) -> bool {
-        let Some(host) = self.host_of(process).filter(|_| process != self.config.me) else { return false };
+        if process == self.config.me {
+            return false;
+        }
+        let Some(host) = self.host_of(process) else { return false };
         let is_of_remote_host = host != self.host && self.host_of(from) == Some(host);
         from == process || is_of_remote_host || self.duties.leader(Duty::Relay) == Some(from)
     }

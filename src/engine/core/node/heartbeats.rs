@@ -41,38 +41,46 @@ impl Node {
         if now.mono < self.next_heartbeat() {
             return;
         }
+
         let primary = self.serving.primary();
         self.sessions
             .expire_idle_gateways(now.mono, |client| primary.is_some_and(|primary| primary.has_feeds_of(client)));
-        let is_quiet = self.is_quiet();
-        if self.heartbeats.were_quiet && !is_quiet {
+        // With the first session, failures become urgent, so the slow schedule ends at once.
+        if self.heartbeats.were_quiet && !self.is_quiet() {
             self.heartbeats = Schedule { turn: self.heartbeats.turn, ..Schedule::new(now.mono) };
         }
+
         if now.mono >= self.heartbeats.processes {
-            self.heartbeats.were_quiet = is_quiet;
-            let interval = if is_quiet { limits::QUIET_HEARTBEAT } else { limits::HEARTBEAT };
-            self.heartbeats.processes = now.mono + now.until_beat(interval);
-            let heartbeat = self.heartbeat(now);
-            self.heartbeats.round += 1;
-            // Other masters expect one only at the quiet interval, and only the director's silence starts an election.
-            let is_due = is_quiet || self.duties.leads(Duty::Direct) || self.heartbeats.round % 2 == 1;
-            let masters = self.remote_masters.iter().filter(|_| is_due);
-            out.extend(masters.map(|to| Output::Heartbeat { to: *to, heartbeat: heartbeat.clone() }));
-            let view = if self.relay.is_active() { self.members.rotate_view().cloned() } else { None };
-            let primary = self.serving.status(now.mono, self.sessions.count());
-            let heartbeat = Heartbeat { primary, view, ..heartbeat };
-            out.extend(self.members.living().map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
+            self.send_to_processes(now, out);
             self.send_reports(now, out);
             self.relay.keep_links(now.mono, out);
         }
         if self.relay.is_active() && now.mono >= self.heartbeats.relays {
-            let record = self.own_record(now);
-            self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
-            let pulse =
-                build!(Pulse { is_quiet: record.sessions == 0, ..Pulse::from_parts(self.heartbeats.turn as u64) });
-            self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
-            self.send_to_relays(now, record, pulse, out);
+            self.send_to_relays(now, out);
         }
+    }
+
+    /// Sends heartbeats to the siblings and the remote masters, and schedules the next ones.
+    fn send_to_processes(&mut self, now: Now, out: &mut Outputs) {
+        let is_quiet = self.is_quiet();
+        let interval = if is_quiet { limits::QUIET_HEARTBEAT } else { limits::HEARTBEAT };
+        self.heartbeats.were_quiet = is_quiet;
+        self.heartbeats.processes = now.mono + now.until_beat(interval);
+        self.heartbeats.round += 1;
+        let heartbeat = self.heartbeat(now);
+
+        // Other masters expect one only at the quiet interval, and only the director's silence starts an election.
+        if is_quiet || self.duties.leads(Duty::Direct) || self.heartbeats.round % 2 == 1 {
+            out.extend(
+                self.remote_masters.iter().map(|to| Output::Heartbeat { to: *to, heartbeat: heartbeat.clone() }),
+            );
+        }
+
+        // Siblings also get the primary's status, and from the relay its view of one other host.
+        let view = if self.relay.is_active() { self.members.rotate_view().cloned() } else { None };
+        let primary = self.serving.status(now.mono, self.sessions.count());
+        let heartbeat = Heartbeat { primary, view, ..heartbeat };
+        out.extend(self.members.living().map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
     }
 
     fn heartbeat(&self, now: Now) -> Heartbeat {
@@ -99,7 +107,12 @@ impl Node {
 
     /// Sends a heartbeat or a pulse to the relay of every other host. If that is unknown, tries the host's processes in
     /// turn.
-    fn send_to_relays(&mut self, now: Now, record: HostRecord, pulse: Pulse, out: &mut Outputs) {
+    fn send_to_relays(&mut self, now: Now, out: &mut Outputs) {
+        let record = self.own_record(now);
+        self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
+        let pulse = build!(Pulse { is_quiet: record.sessions == 0, ..Pulse::from_parts(self.heartbeats.turn as u64) });
+        self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
+
         let is_repeat = self.heartbeats.repeats(&record);
         let view = Some(HostView { record, up: true });
         let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
@@ -109,6 +122,7 @@ impl Node {
                 out.push(Output::Pulse { to, pulse });
                 continue;
             }
+
             let order = relay_order(&self.config.topology, host);
             let to = known.or_else(|| order.get(self.heartbeats.turn / 4 % order.len().max(1)).copied());
             out.extend(to.map(|to| Output::Heartbeat { to, heartbeat: heartbeat.clone() }));
@@ -118,6 +132,7 @@ impl Node {
     /// Passes a heartbeat to the failure detectors, the elections and the view of its host.
     pub(super) fn on_heartbeat(&mut self, now: Now, from: ProcessId, heartbeat: Heartbeat, out: &mut Outputs) {
         self.hlc = self.hlc.max(heartbeat.hlc);
+
         let is_sibling = self.members.is_sibling(from);
         if is_sibling {
             if self.members.on_boot_id(from, heartbeat.boot_id) == Ended::Yes {
@@ -131,6 +146,8 @@ impl Node {
                 self.relay.on_committed(now.mono, &primary.vector, out);
             }
         }
+
+        // Candidates for the same duties show that they are alive, and repeat their claims.
         if is_sibling || self.is_remote_master(from) {
             self.members.on_heartbeat(now.mono, from, &heartbeat);
             for duty in Duties::ALL {
@@ -138,18 +155,20 @@ impl Node {
                 self.on_verdict(now, duty, verdict, out);
             }
         }
-        if let Some(host) = self.host_of(from).filter(|_| heartbeat.number > 0 && self.relay.is_active()) {
+
+        // Only the heartbeats between relays are numbered.
+        if heartbeat.number > 0
+            && self.relay.is_active()
+            && let Some(host) = self.host_of(from)
+        {
             let record = heartbeat.view.as_ref().map(|view| &view.record);
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
-            self.hearing.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
+            self.link_quality.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
             self.clones.on_heard(now.mono, from, host, heartbeat.boot_id, out);
-            self.on_relay_heard(
-                now,
-                host,
-                heartbeat.boot_id,
-                build!(Pulse { is_quiet, ..Pulse::from_parts(heartbeat.number) }),
-            );
+            let pulse = build!(Pulse { is_quiet, ..Pulse::from_parts(heartbeat.number) });
+            self.on_relay_heard(now, host, heartbeat.boot_id, pulse);
         }
+
         if let Some(view) = heartbeat.view {
             self.on_view(now, from, view, out);
         }
@@ -159,9 +178,10 @@ impl Node {
     /// Handles a pulse. It marks its host as up only if the known record names the sender as the relay.
     pub(super) fn on_pulse(&mut self, now: Now, from: ProcessId, boot_id: u64, pulse: Pulse, out: &mut Outputs) {
         let Some(host) = self.host_of(from).filter(|host| *host != self.host && self.relay.is_active()) else { return };
-        self.hearing.on_heartbeat(now, host, pulse.number, None);
+        self.link_quality.on_heartbeat(now, host, pulse.number, None);
         self.clones.on_heard(now.mono, from, host, boot_id, out);
         self.on_relay_heard(now, host, boot_id, pulse);
+
         let is_relay = self.members.view(host).is_some_and(|view| view.record.relaying == Some(from));
         if is_relay && self.members.on_remote_relay(now.mono, host) == Changed::Yes {
             tracing::info!(%host, "host is reachable");
@@ -184,39 +204,52 @@ impl Node {
         if !self.reports.take_due(now.mono) {
             return;
         }
+
         self.process_reports.set_clones(self.clones.alarms(now.mono));
-        if self.relay.is_active()
-            && let Some(to) = self.duties.leader(Duty::Serve)
-        {
-            let mut heard = self.hearing.report(now.mono);
-            // A machine and its clone displace each other's connection, which must not count as packet loss.
-            if self.process_reports.has_clone(now.mono) {
-                heard.iter_mut().for_each(|heard| heard.lost_percent = 0);
-            }
-            heard.extend(self.members.silent_hosts(now.mono).map(HeardHost::silent));
-            out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
+        if self.relay.is_active() {
+            self.report_links(now.mono, out);
         }
         if self.serving.primary().is_some() {
-            self.conclude_repairs(out);
-            let own = self.own_record(now);
-            self.compare_states(now.mono, &own);
-            let others = self.members.views().filter(|view| view.up).map(|view| &view.record);
-            self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
-            self.start_repairs(now.mono, out);
-            self.report_own(now);
-            self.reports.send_own(&self.members, out);
-            let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);
-            let version = self.reports.common_version(now.mono, hosts);
-            if let Some(primary) = self.serving.open_primary() {
-                primary.raise_version(version, out);
-            }
+            self.compare_and_report(now, out);
         }
+
         if self.relay.is_active() {
             self.reports.relay(now.mono, &self.members, out);
             // Sent together, the report and the record share a packet and its acknowledgement.
             self.heartbeats.expedite_relay_heartbeat(now.mono);
         }
         self.spread_reports(self.process_reports.to_repeat(now.mono), out);
+    }
+
+    /// As the relay: tells the primary how well the other hosts' heartbeats arrive.
+    fn report_links(&mut self, now: Instant, out: &mut Outputs) {
+        let Some(to) = self.duties.leader(Duty::Serve) else { return };
+        let mut heard = self.link_quality.report(now);
+        // A machine and its clone displace each other's connection, which must not count as packet loss.
+        if self.process_reports.has_clone(now) {
+            heard.iter_mut().for_each(|heard| heard.lost_percent = 0);
+        }
+        heard.extend(self.members.silent_hosts(now).map(HeardHost::silent));
+        out.push(Output::Send { to, message: PeerMessage::Heard(heard) });
+    }
+
+    /// As the primary: compares this host with the others, and reports on it.
+    fn compare_and_report(&mut self, now: Now, out: &mut Outputs) {
+        self.conclude_repairs(out);
+        let own = self.own_record(now);
+        self.compare_states(now.mono, &own);
+        let others = self.members.views().filter(|view| view.up).map(|view| &view.record);
+        self.monitor.on_entries(now.mono, (&own.vector, own.entries), all_entries(others.chain([&own])));
+        self.start_repairs(now.mono, out);
+
+        self.report_own(now);
+        self.reports.send_own(&self.members, out);
+
+        let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);
+        let version = self.reports.common_version(now.mono, hosts);
+        if let Some(primary) = self.serving.open_primary() {
+            primary.raise_version(version, out);
+        }
     }
 
     /// As the primary: brings the report on this host up to date.
@@ -239,13 +272,15 @@ impl Node {
     /// The host's record as this process sees it.
     pub(super) fn own_record(&mut self, now: Now) -> HostRecord {
         self.hlc = self.hlc.tick(self.clock_error.wall(now));
-        let own = self.serving.status(now.mono, self.sessions.count());
-        let status = own.or_else(|| self.last_primary_status());
+
         let is_own = |id: &ProcessId| *id == self.config.me || self.members.is_sibling(*id);
         let me = ProcessRecord { id: self.config.me, life: Life::Up, pid: self.config.pid };
         let mut processes: Vec<ProcessRecord> = self.members.sibling_records().chain([me]).collect();
         processes.sort_by_key(|record| record.id);
-        let serving = self.duties.leader(Duty::Serve).filter(|_| status.is_some());
+
+        // Until a primary has sent its status, the record names none, and attracts no clients.
+        let status = self.serving.status(now.mono, self.sessions.count()).or_else(|| self.last_primary_status());
+        let serving = if status.is_some() { self.duties.leader(Duty::Serve) } else { None };
         let status = status.unwrap_or_else(|| PrimaryStatus {
             epoch: Epoch::ZERO,
             fitness: Fitness::CatchingUp,
@@ -255,6 +290,7 @@ impl Node {
             entries: 0,
             disk_bytes: 0,
         });
+
         HostRecord {
             host: self.host,
             version: self.hlc,

@@ -45,7 +45,9 @@ impl Node {
     pub(super) fn on_terminate(&mut self, now: Now) {
         if self.phase == Phase::Running {
             self.phase = Phase::Draining { until: now.mono + DRAIN_WAIT };
-            self.serving.primary_mut().into_iter().for_each(Primary::hold_writes);
+            if let Some(primary) = self.serving.primary_mut() {
+                primary.hold_writes();
+            }
         }
     }
 

@@ -15,6 +15,7 @@ impl Node {
         if decides && self.is_remote_master(from) {
             self.members.on_remote_master(now.mono, from);
         }
+
         match message {
             PeerMessage::Election { duty } => self.duties.on_election(now.mono, from, duty, &self.members, out),
             PeerMessage::Alive { duty } => self.duties.on_alive(now.mono, from, duty),
@@ -67,6 +68,7 @@ impl Node {
                 }
             }
         }
+
         if decides {
             self.decide(now, out);
         }
@@ -101,10 +103,14 @@ impl Node {
         if self.members.on_boot_id(peer, hello.boot_id) == Ended::Yes {
             self.duties.on_gone(peer);
         }
+
+        // The peer learns this process's duties, and whether it still wants any.
         self.duties.greet(peer, out);
         if self.members.is_drained(self.config.me) {
             out.push(Output::Send { to: peer, message: PeerMessage::Drained });
         }
+
+        // A relay describes the other hosts to a sibling, and its own host to anybody else.
         if self.relay.is_active() {
             self.relay.on_link_up(now.mono, peer, out);
             let views = if self.members.is_sibling(peer) {
@@ -119,6 +125,8 @@ impl Node {
         if self.members.is_sibling(peer) {
             self.introduce_primary(now, peer, out);
         }
+
+        // Replication resumes. The primary and the relay of this host exchange what they know.
         self.serving.on_link_up(peer, out);
         if self.duties.leader(Duty::Relay) == Some(peer) {
             self.notify_relay(None, out);
@@ -126,6 +134,7 @@ impl Node {
         if self.duties.leader(Duty::Serve) == Some(peer) {
             self.relay.report_progress(Some(peer), out);
         }
+
         self.decide(now, out);
     }
 
@@ -142,12 +151,14 @@ impl Node {
         if let SenderMessage::Batch { hlc, .. } = &message {
             self.hlc = self.hlc.max(*hlc);
         }
-        let sender = self.config.topology.process(from).filter(|_| !self.serving.is_cloning);
-        match self.serving.open_primary().zip(sender) {
-            Some((primary, process)) => {
-                primary.handle_sender(now.mono, from, process.host, stream, message, out);
-            }
-            None => replication_receiver::refuse(from, stream, out),
+
+        if !self.serving.is_cloning
+            && let Some(host) = self.host_of(from)
+            && let Some(primary) = self.serving.open_primary()
+        {
+            primary.handle_sender(now.mono, from, host, stream, message, out);
+        } else {
+            replication_receiver::refuse(from, stream, out);
         }
     }
 
@@ -159,41 +170,44 @@ impl Node {
         }
         self.hlc = self.hlc.max(view.record.version);
         self.clock_error.on_view(now, &view, out);
-        let mut changed = Changed::No;
-        if self.host_of(from) == Some(host) {
-            if self.relay.is_active() {
-                changed = self.members.on_remote_relay(now.mono, host);
-                if changed == Changed::Yes {
-                    tracing::info!(%host, "host is reachable");
-                }
-            }
-            let source = if self.relay.is_active() { ViewSource::Itself } else { ViewSource::Overheard };
-            if self.members.on_view(view, source) == Changed::Yes {
-                changed = Changed::Yes;
-            }
-        } else {
+
+        // Only the relay decides whether a host is up, and acts on a change. The other processes just keep the view.
+        if self.host_of(from) != Some(host) {
             self.members.on_view(view, ViewSource::OwnRelay);
+            return;
         }
-        if changed == Changed::Yes {
+        if !self.relay.is_active() {
+            self.members.on_view(view, ViewSource::Overheard);
+            return;
+        }
+
+        let has_returned = self.members.on_remote_relay(now.mono, host) == Changed::Yes;
+        if has_returned {
+            tracing::info!(%host, "host is reachable");
+        }
+        let has_changed = self.members.on_view(view, ViewSource::Itself) == Changed::Yes;
+        if has_returned || has_changed {
             self.on_host_changed(now, host, out);
         }
     }
 
     /// If this process is the relay, redirects replication after a change at another host, and notifies the siblings.
     pub(super) fn on_host_changed(&mut self, now: Now, host: HostId, out: &mut Outputs) {
-        if self.relay.is_active() {
-            // That host may have missed this one's record meanwhile.
-            self.heartbeats.record = None;
-            self.relay.follow_views(now.mono, &self.members, out);
-            if let Some(view) = self.members.view(host) {
-                if view.serving().is_none() {
-                    // Its last entries must be forwarded now, and the primary may not have reported them all.
-                    out.push(Output::ReadStoreState { asker: self.config.me });
-                }
-                let message = PeerMessage::HostChanged(view.clone());
-                out.extend(self.members.living().map(|to| Output::Send { to, message: message.clone() }));
-            }
+        if !self.relay.is_active() {
+            return;
         }
+
+        // That host may have missed this one's record meanwhile.
+        self.heartbeats.record = None;
+        self.relay.follow_views(now.mono, &self.members, out);
+
+        let Some(view) = self.members.view(host) else { return };
+        if view.serving().is_none() {
+            // Its last entries must be forwarded now, and the primary may not have reported them all.
+            out.push(Output::ReadStoreState { asker: self.config.me });
+        }
+        let message = PeerMessage::HostChanged(view.clone());
+        out.extend(self.members.living().map(|to| Output::Send { to, message: message.clone() }));
     }
 }
 

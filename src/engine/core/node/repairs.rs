@@ -31,8 +31,12 @@ impl Node {
             }
             (RepairMessage::Hint(host), Some(primary)) => primary.on_repair_hint(now, host),
             (hint @ RepairMessage::Hint(_), None) => {
-                let primary = self.duties.leader(Duty::Serve).filter(|_| self.host_of(from) != Some(self.host));
-                out.extend(primary.map(|to| Output::Send { to, message: PeerMessage::Repair(hint) }));
+                // A hint from a sibling has been forwarded once, and a second hop could lead in a circle.
+                if self.host_of(from) != Some(self.host)
+                    && let Some(to) = self.duties.leader(Duty::Serve)
+                {
+                    out.push(Output::Send { to, message: PeerMessage::Repair(hint) });
+                }
             }
         }
     }

@@ -27,6 +27,7 @@ impl Node {
             }
             self.reports.announce(now.mono, self.host, self.members.living(), out);
         }
+
         let hosts = self.config.topology.hosts.iter().map(|spec| spec.id);
         if self.relay.is_active() {
             self.reports.announce(now.mono, self.host, self.members.remote_relays(), out);
@@ -34,10 +35,12 @@ impl Node {
                 self.reports.announce(now.mono, host, self.members.living(), out);
             }
         }
+
         if out.len() > sent {
             // A peer that lacked a version also lacks the primaries' reports of theirs.
             self.spread_reports(self.process_reports.to_repeat(now.mono), out);
         }
+
         if let Some(primary) = self.serving.open_primary() {
             let version = self.reports.common_version(now.mono, hosts);
             if self.reports.agree(primary.epoch(), version) {

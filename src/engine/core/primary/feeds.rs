@@ -19,13 +19,15 @@ impl Primary {
             let frame = FeedFrame::Ended(Refusal::new(ErrorCode::Busy, message));
             return out.push(Output::Feed { feed, frame });
         }
+
         // A stream that must wait counts as anonymous, because only its first read shows whether the key has an
         // account.
         let shown = self.progress.high_watermark();
         let would_wait = !shown.covers(&new.seen) || !shown.covers(&new.since);
-        if would_wait && !self.feeds.has_room_for_nameless() {
+        if would_wait && !self.feeds.has_room_for_anonymous() {
             return out.push(Output::Feed { feed, frame: FeedFrame::Ended(self.behind()) });
         }
+
         self.feeds.open(now, new, UserId::of(&key), share);
         self.feeds.advance_one(feed, self.progress.high_watermark(), out);
     }

@@ -12,7 +12,7 @@ use crate::core::replication::repair::Pairing;
 use crate::core::testing::{at, id};
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
-use crate::service::commit::{self, WriterMark};
+use crate::service::commit::{self, WriteOutcome, WriterMark};
 use crate::service::log::read_log;
 use crate::service::snapshot::{Part, read_chunk};
 use crate::service::tables::Tables;

@@ -1,7 +1,7 @@
 //! Builds the responses to writes. A command's response includes its result, such as the new post, which is read once
 //! the command's entries are visible.
 
-use super::{AtStore, Primary};
+use super::{AtStore, Primary, Rendering};
 use crate::core::io::{Output, Outputs};
 use crate::core::requests::pending_acks::{PendingAck, PendingResult};
 use crate::dispatch::commands::stored::Performed;
@@ -47,10 +47,14 @@ impl Primary {
                 return;
             }
         };
+
         // A retry was charged already.
-        if let Some(bytes) = bytes.filter(|_| created > 0) {
+        if let Some(bytes) = bytes
+            && created > 0
+        {
             self.budget.charge(now, accepted.user, key, bytes + created * limits::ENTRY_COST);
         }
+
         let is_acknowledged = self.progress.is_acknowledged(accepted.entry, level);
         let ack = PendingAck { client, number, accepted, level, is_act, result };
         if is_acknowledged { self.acknowledge(ack, out) } else { self.pending.insert(ack) }
@@ -80,16 +84,20 @@ impl Primary {
     ) {
         let PendingResult { reader, share, with_accounts, outcome } = result;
         let shown = self.progress.high_watermark();
-        let is_shown = shown.covers(&self.unshown) && written.iter().all(|written| shown.holds(written.accepted.entry));
-        if let Some(query) = outcome.query.clone().filter(|_| is_shown)
+        let is_shown =
+            shown.covers(&self.inherited) && written.iter().all(|written| shown.holds(written.accepted.entry));
+
+        if is_shown
+            && let Some(query) = outcome.query.clone()
             && let Ok(length) = self.reads.add((client, number), share, &query)
         {
             let readers = self.settings.readers;
             let high_watermark = shown.clone();
             let request = QueryRequest { with_accounts, ..QueryRequest::new(reader, query, readers, high_watermark) };
-            self.rendering.insert((client, number), (written, outcome));
+            self.rendering.insert((client, number), Rendering { written, outcome });
             return out.push(Output::Evaluate { client, number, request, length });
         }
+
         self.respond(client, number, Response::Performed(written, outcome), out);
     }
 
@@ -106,7 +114,7 @@ impl Primary {
         number: u64,
         result: Result<Response, Refusal>,
     ) -> Result<Response, Refusal> {
-        let Some((written, mut outcome)) = self.rendering.remove(&(client, number)) else { return result };
+        let Some(Rendering { written, mut outcome }) = self.rendering.remove(&(client, number)) else { return result };
         if let Ok(Response::Queried(response)) = result {
             outcome.rendered = Some(response);
         }

@@ -6,7 +6,7 @@ use crate::core::replication::retention::Retention;
 use crate::core::requests::feeds::NewFeed;
 use crate::core::testing::{at, committed, origin, store_state, upto};
 use crate::service::admission::{Accepted, WriteOp};
-use crate::service::commit::StoreDisk;
+use crate::service::commit::{StoreDisk, WriteOutcome};
 use crate::service::post::PostId;
 use crate::service::query::{LiveList, PostList, Question};
 use crate::wire::client::{Request, RequestBody};
@@ -363,7 +363,7 @@ fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first
         _ => panic!("{out:?}"),
     };
     let post = || WriteOp::post("hello".parse().unwrap());
-    primary.begin(origin, &mut out);
+    primary.set_origin(origin, &mut out);
     let id = begins(&out);
     assert_eq!(write(&mut primary, 1, post()), [], "it waits");
     let codes = |out: &Outputs| {

@@ -67,8 +67,8 @@ impl Compaction {
                 *self = Self::Waiting { due, step: step.daily() };
             }
             Self::Waiting { due, step } if now.mono >= *due => {
-                if pass == Pass::Purge || (progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable))
-                {
+                let is_everywhere = progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable);
+                if pass == Pass::Purge || is_everywhere {
                     *self = Self::Persisting(persist(step.clone()));
                 } else if now.mono.since(*due) >= limits::COMPACTION_DELAY {
                     // Some of the entries may have been lost with a disk.
@@ -82,7 +82,10 @@ impl Compaction {
     /// How long ago today's pass began, if this is the outcome with which it ends.
     pub(crate) fn age_at_end(&self, now: Now, id: WriteId, outcome: &WriteOutcome) -> Option<Duration> {
         let (Self::Persisting(own), WriteOutcome::Compacting(next)) = (self, outcome) else { return None };
-        next.ended_pass().filter(|_| *own == id).map(|began| Duration::from_micros(now.wall.0.saturating_sub(began.0)))
+        if *own != id {
+            return None;
+        }
+        next.ended_pass().map(|began| Duration::from_micros(now.wall.0.saturating_sub(began.0)))
     }
 
     /// Continues or ends the pass if `id` is its step. `outcome` is `None` if the commit failed.

@@ -122,26 +122,20 @@ impl Repairs {
     /// while that host is reachable.
     pub(crate) fn tick(&mut self, now: Instant, host: HostId, pairing: Pairing, out: &mut Outputs) {
         if let Some(running) = self.running.get_mut(&host) {
-            let has_moved = running.pairing.relay != pairing.relay;
-            running.pairing.relay = pairing.relay;
-            running.pairing.common = pairing.common;
-            if let Awaited::Response { request, sent_at, wait } = &mut running.awaited
-                && (has_moved || now >= *sent_at + *wait)
-            {
-                *sent_at = now;
-                *wait = doubled(*wait);
-                send(&running.pairing, request, out);
-            }
+            return running.resend_if_due(now, pairing, out);
+        }
+
+        let Some(schedule) = self.schedules.get_mut(&host) else { return };
+        if now < schedule.not_before {
             return;
         }
-        let Some(schedule) = self.schedules.get_mut(&host).filter(|schedule| now >= schedule.not_before) else {
-            return;
-        };
+
         if now >= schedule.due || !pairing.mismatches.is_empty() {
             schedule.due = now + limits::DAY;
             self.running.insert(host, Running { pairing, round: Round::new(), awaited: Awaited::Nothing, gained: 0 });
             self.continue_round(now, host, out);
         } else if now >= schedule.not_before + schedule.pause {
+            // No repair was needed for a whole pause, so the backoff ends.
             schedule.pause = Duration::ZERO;
         }
     }
@@ -160,6 +154,7 @@ impl Repairs {
             Awaited::Response { .. } | Awaited::Nothing | Awaited::Commit(_) => None,
         });
         let Some((host, common, running)) = awaited else { return };
+
         match running.round.on_finding(finding) {
             // Both sides must leave out the same entries.
             Next::Compare(query) => self.request(now, host, common, query, out),
@@ -181,6 +176,7 @@ impl Repairs {
             }
             return;
         };
+
         if let Some(WriteOutcome::Repaired(gained)) = outcome {
             running.gained += gained;
             self.continue_round(now, host, out);
@@ -207,6 +203,7 @@ impl Repairs {
         if let Some(query) = running.round.next_query() {
             return self.request(now, host, common, query, out);
         }
+
         let Some(Running { pairing, gained, .. }) = self.running.remove(&host) else { return };
         let finished = Finished { with: host, mismatches: pairing.mismatches, gained };
         // A mismatch lasts until the other host has pulled too. Do not record the fruitless repeats until then.
@@ -214,6 +211,7 @@ impl Repairs {
         if gained > 0 || (is_first && !finished.mismatches.is_empty()) {
             self.record(&finished, out);
         }
+
         self.pause(now, host, gained);
         self.finished.push(finished);
     }
@@ -259,6 +257,23 @@ impl Repairs {
             _ => format!("copied {gained} writes from {with}"),
         };
         out.push(Output::Record(Event::new(EventKind::Repair, found, done)));
+    }
+}
+
+impl Running {
+    /// Adopts the current pairing, and repeats the request if its response is overdue or the other relay has changed.
+    fn resend_if_due(&mut self, now: Instant, current: Pairing, out: &mut Outputs) {
+        let has_moved = self.pairing.relay != current.relay;
+        self.pairing.relay = current.relay;
+        self.pairing.common = current.common;
+
+        if let Awaited::Response { request, sent_at, wait } = &mut self.awaited
+            && (has_moved || now >= *sent_at + *wait)
+        {
+            *sent_at = now;
+            *wait = doubled(*wait);
+            send(&self.pairing, request, out);
+        }
     }
 }
 

@@ -54,8 +54,16 @@ pub(crate) enum Availability {
 impl ReplicaProgress {
     /// Starts with no knowledge of the other hosts. `own` is the vector of this host's store.
     pub(crate) fn new(me: HostId, hosts: Vec<HostId>, level: AckLevel, own: VersionVector) -> Self {
-        let (growing, others, high_watermark, late) = Default::default();
-        let mut progress = Self { me, hosts, level, own, growing, others, high_watermark, late };
+        let mut progress = Self {
+            me,
+            hosts,
+            level,
+            own,
+            growing: BTreeSet::new(),
+            others: BTreeMap::new(),
+            high_watermark: VersionVector::new(),
+            late: BTreeMap::new(),
+        };
         progress.advance();
         progress
     }
@@ -165,9 +173,10 @@ impl ReplicaProgress {
     /// An entry lists only the dependencies that are new since the previous entry of its log. The proof is therefore
     /// ignored unless the creator is known to hold the earlier entries too, which it may not after losing its disk.
     pub(crate) fn on_proved(&mut self, proved: &BTreeMap<Origin, VersionVector>) {
-        for (origin, vector) in
-            proved.iter().filter(|(origin, _)| origin.host != self.me && self.hosts.contains(&origin.host))
-        {
+        for (origin, vector) in proved {
+            if origin.host == self.me || !self.hosts.contains(&origin.host) {
+                continue;
+            }
             let known = self.others.entry(origin.host).or_default();
             if known.get(*origin) >= self.own.get(*origin) {
                 known.merge(vector);
@@ -180,6 +189,7 @@ impl ReplicaProgress {
     pub(crate) fn on_held(&mut self, host: HostId, vector: &VersionVector) {
         // The host is acknowledging again, even if its entries have already proved this vector.
         self.late.retain(|late, entry| *late != host || !vector.holds(*entry));
+
         // A relay that has not restarted since a host was removed may still report that host.
         if host == self.me || !self.hosts.contains(&host) || self.others.get(&host) == Some(vector) {
             return;

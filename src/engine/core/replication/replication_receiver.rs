@@ -52,9 +52,8 @@ struct Stream {
     host: HostId,
     /// The writes that the store has not finished, in order.
     persisting: VecDeque<(WriteId, Item)>,
-    /// The waiting batches by origin and arrival number, each with the entry that it needs. A batch with `None` waits
-    /// only for earlier batches of its origin.
-    waiting: BTreeMap<(Origin, u64), (Option<EntryId>, EntryBatch)>,
+    /// The waiting batches by origin and arrival number.
+    waiting: BTreeMap<(Origin, u64), WaitingBatch>,
     /// The arrival number of the next batch. A batch keeps its number when the store returns it. If it were queued
     /// after its successors instead, they would wait for each other forever.
     next_arrival: u64,
@@ -64,6 +63,14 @@ struct Stream {
     ack_at: Option<Instant>,
     /// The relay's pending snapshot offer: the vector after which its log begins.
     offer: Option<VersionVector>,
+}
+
+/// A batch that cannot be applied yet.
+#[derive(Debug)]
+struct WaitingBatch {
+    /// The entry that it needs, or `None` if it waits only for earlier batches of its origin.
+    needs: Option<EntryId>,
+    batch: EntryBatch,
 }
 
 /// The content of a write that the store has not finished.
@@ -130,6 +137,7 @@ impl ReplicationReceiver {
         let Some(stream) = self.streams.get_mut(&from).filter(|stream| stream.id == id) else {
             return refuse(from, id, out);
         };
+
         match message {
             SenderMessage::Open | SenderMessage::Quiet(_) => {}
             SenderMessage::Batch { batches, .. } => {
@@ -159,6 +167,7 @@ impl ReplicationReceiver {
             offer: None,
         };
         stream.acknowledge(from, &self.held, out);
+
         self.streams.insert(from, stream);
         self.drop_snapshot_source(now, from, out);
     }
@@ -196,6 +205,7 @@ impl ReplicationReceiver {
             stream.acknowledge(from, &self.held, out);
             return self.drop_snapshot_source(now, from, out);
         }
+
         stream.offer = Some(cut);
         // Give up the current source if it is offering again, which means that it has stopped sending parts, or if it
         // is silent and may have died.
@@ -215,15 +225,23 @@ impl ReplicationReceiver {
         if !self.has_no_snapshot() {
             return;
         }
+
         let held = &self.held;
         let cursor = self.cursor.as_ref();
         for (from, stream) in &mut self.streams {
             let Some(cut) = stream.offer.take().filter(|cut| !held.covers(cut)) else { continue };
+
             // Resume only if this relay's log continues where the snapshot will end. Otherwise start from the first
             // key.
-            let mut claimed = held.clone();
-            claimed.merge(cursor.map_or(&VersionVector::new(), |cursor| &cursor.vector));
-            let at = cursor.filter(|_| claimed.covers(&cut)).map(|cursor| cursor.at.clone()).unwrap_or_default();
+            let mut at = Vec::new();
+            if let Some(cursor) = cursor {
+                let mut held_afterwards = held.clone();
+                held_afterwards.merge(&cursor.vector);
+                if held_afterwards.covers(&cut) {
+                    at.clone_from(&cursor.at);
+                }
+            }
+
             stream.send(*from, ReceiverMessage::SnapshotRequest(at), out);
             self.snapshot_from = Some(SnapshotSource { relay: *from, heard_at: now, cut });
             return;
@@ -240,6 +258,7 @@ impl ReplicationReceiver {
         if self.persisting_parts.len() >= limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX {
             return self.close(now, from, out);
         }
+
         let Some(stream) = self.streams.get_mut(&from) else { return };
         let position = if part.next.is_some() { PartPosition::Within } else { PartPosition::Last };
         let id = writer.persist(Write::Snapshot(part), out);
@@ -249,7 +268,7 @@ impl ReplicationReceiver {
 
     /// Whether an uncommitted batch brought this entry directly from the host that created it. A forwarded entry does
     /// not prove that its creator holds it, because that host may have lost its disk since.
-    pub(crate) fn is_from_maker(&self, EntryId { origin, seq }: EntryId) -> bool {
+    pub(crate) fn is_from_creator(&self, EntryId { origin, seq }: EntryId) -> bool {
         let direct = self.streams.values().filter(|stream| stream.host == origin.host);
         let has_it =
             |item: &Item| matches!(item, Item::Batch(_, batch) if batch.origin == origin && batch.last() >= seq);
@@ -274,6 +293,7 @@ impl ReplicationReceiver {
                 self.persisting_parts.remove(id);
             }
         }
+
         for from in self.streams.keys().copied().collect::<Vec<_>>() {
             let Some(stream) = self.streams.get_mut(&from) else { continue };
             match stream.on_outcomes(now, from, outcomes, out) {
@@ -282,14 +302,18 @@ impl ReplicationReceiver {
                 StreamStatus::Broken => self.close(now, from, out),
             }
         }
+
         // Another relay's log may have made the snapshot unnecessary. Do not wait for the source, which may have lost
         // its duty without notice.
         self.snapshot_from.take_if(|source| self.held.covers(&source.cut));
         // The sender had to wait for this commit, so its silence until now does not count.
-        if let Some(source) = self.snapshot_from.as_mut().filter(|_| self.persisting_parts.len() < parts_before) {
+        if self.persisting_parts.len() < parts_before
+            && let Some(source) = &mut self.snapshot_from
+        {
             source.heard_at = now;
         }
         self.request_snapshot(now, out);
+
         for (from, stream) in &mut self.streams {
             stream.retry(&self.held, writer, out);
             stream.acknowledge_if_due(now, *from, &self.held, out);
@@ -354,7 +378,7 @@ impl Stream {
             let arrival = self.next_arrival;
             self.next_arrival += 1;
             if self.waiting.range((batch.origin, 0)..(batch.origin, arrival)).next().is_some() {
-                self.waiting.insert((batch.origin, arrival), (None, batch));
+                self.waiting.insert((batch.origin, arrival), WaitingBatch { needs: None, batch });
             } else {
                 // Do not queue after another origin's batches: they may be waiting for this one.
                 self.persist(arrival, batch, writer, out);
@@ -380,13 +404,14 @@ impl Stream {
         for (id, outcome) in outcomes {
             let Some((_, item)) = self.persisting.pop_front_if(|(first, _)| first == id) else { continue };
             self.ack_at = Some(now);
+
             match (item, outcome) {
                 (_, WriteOutcome::Refused(reason)) => {
                     tracing::warn!(%from, reason, "rejected replicated entries");
                     return StreamStatus::Broken;
                 }
                 (Item::Batch(arrival, batch), WriteOutcome::Waits { on }) => {
-                    self.waiting.insert((batch.origin, arrival), (Some(*on), batch));
+                    self.waiting.insert((batch.origin, arrival), WaitingBatch { needs: Some(*on), batch });
                 }
                 (Item::Part(position), _) => {
                     self.send(from, ReceiverMessage::SnapshotPartHeld, out);
@@ -406,7 +431,7 @@ impl Stream {
     fn first_waiting(&self) -> impl Iterator<Item = ((Origin, u64), Option<EntryId>)> {
         let after = |(origin, _)| self.waiting.range((Bound::Excluded((origin, u64::MAX)), Bound::Unbounded)).next();
         let first = self.waiting.first_key_value();
-        std::iter::successors(first, move |(key, _)| after(**key)).map(|(key, (on, _))| (*key, *on))
+        std::iter::successors(first, move |(key, _)| after(**key)).map(|(key, waiting)| (*key, waiting.needs))
     }
 
     /// Retries each batch that is first in its origin's queue, if the entry that it needs is held or is retried before
@@ -417,7 +442,7 @@ impl Stream {
             let is_free = |on: Option<EntryId>| on.is_none_or(|on| held.holds(on) || retried.holds(on));
             let free = self.first_waiting().filter(|(_, on)| is_free(*on)).map(|(key, _)| key);
             let Some(key) = free.min_by_key(|(_, arrival)| *arrival) else { return };
-            let Some((_, batch)) = self.waiting.remove(&key) else { return };
+            let Some(WaitingBatch { batch, .. }) = self.waiting.remove(&key) else { return };
             retried.raise(batch.origin, batch.last());
             self.persist(key.1, batch, writer, out);
         }

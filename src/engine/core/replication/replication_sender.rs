@@ -46,13 +46,13 @@ struct Stream {
     held: VersionVector,
     /// What the receiver holds or has been sent.
     sent: VersionVector,
-    /// The send time and the last entries of each unacknowledged message.
-    in_flight: VecDeque<(Instant, VersionVector)>,
+    /// The unacknowledged messages with entries, oldest first.
+    in_flight: VecDeque<InFlight>,
     /// The send time of each unacknowledged snapshot part.
     parts_in_flight: VecDeque<Instant>,
     pace: Pace,
-    /// When the receiver was found to lack other hosts' entries, and which of those this host held then.
-    foreign_mark: Option<(Instant, VersionVector)>,
+    /// Set while the receiver lacks other hosts' entries.
+    forward_timer: Option<ForwardTimer>,
     /// How far the digests of the log have been sent.
     digests_sent: VersionVector,
     /// The pending read of digests, and how far it goes.
@@ -69,6 +69,22 @@ struct Stream {
     ack_timeout: Duration,
     /// When `Open` was sent, while its response is outstanding.
     opened_at: Option<Instant>,
+}
+
+/// A message with entries that the receiver has not acknowledged.
+#[derive(Debug)]
+struct InFlight {
+    sent_at: Instant,
+    /// Its last entry of each origin.
+    last: VersionVector,
+}
+
+/// The time that other hosts get to deliver their own entries, before this one forwards them.
+#[derive(Debug)]
+struct ForwardTimer {
+    started: Instant,
+    /// The other hosts' entries that this one held then.
+    entries: VersionVector,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -184,16 +200,18 @@ impl ReplicationSender {
         let current = |stream: &Stream| stream.to == Some(from) && stream.id == id;
         let host = *self.streams.iter().find(|(_, stream)| current(stream))?.0;
         let stream = self.streams.get_mut(&host)?;
+
         // A response must not shorten the pause after a failed read.
         stream.timer_from = stream.timer_from.max(now);
         if let Some(opened_at) = stream.opened_at.take() {
             stream.adapt_ack_timeout(now.since(opened_at));
         }
-        let mut held = false;
+
+        let mut is_news = false;
         match message {
             ReceiverMessage::Held(vector) => {
                 // The response to a ping may only repeat the known vector.
-                held = stream.state != State::Streaming || stream.held != vector;
+                is_news = stream.state != State::Streaming || stream.held != vector;
                 stream.on_held(now, vector, &foreign(&self.committed, self.host));
             }
             // `handle_timeout` reopens the stream after a pause.
@@ -205,48 +223,67 @@ impl ReplicationSender {
             }
             ReceiverMessage::SnapshotPartHeld => stream.on_part_held(now),
         }
+
         self.pump(now, host, out);
-        self.streams.get(&host).filter(|_| held).map(|stream| (host, &stream.held))
+        if !is_news {
+            return None;
+        }
+        Some((host, &self.streams.get(&host)?.held))
     }
 
-    /// Starts reading what the receiver lacks, unless a read is pending or too much is in flight.
+    /// Starts reading what the receiver lacks. Each read is sent when its result arrives, and that pumps again.
     fn pump(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
         self.read_digests(host, out);
-        let without_primary: Vec<HostId> =
-            self.streams.iter().filter(|(_, stream)| stream.to.is_none()).map(|(host, _)| *host).collect();
-        let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading.is_none()) else { return };
-        if let State::Snapshot { at: Some(at) } = &stream.state
-            && stream.parts_in_flight.len() < limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX
-        {
-            let read = ReadId(self.ids.next());
-            stream.reading = Some(read);
-            self.reads.insert(read, host);
-            let bytes_max = stream.pace.bytes().min(limits::SNAPSHOT_BYTES_MAX);
-            out.push(match stream.held.is_empty() {
-                true => Output::ReadSnapshot { read, at: at.clone(), bytes_max },
-                false => Output::ReadMissed { read, at: at.clone(), bytes_max, held: stream.held.clone() },
-            });
-        }
-        if stream.state != State::Streaming || stream.is_saturated() {
+        self.read_snapshot_part(host, out);
+        self.read_entries(now, host, out);
+    }
+
+    /// Reads the next part of a snapshot, unless a read is pending or too many parts are in flight.
+    fn read_snapshot_part(&mut self, host: HostId, out: &mut Outputs) {
+        let Some(stream) = self.streams.get_mut(&host) else { return };
+        let State::Snapshot { at: Some(at) } = &stream.state else { return };
+        if stream.reading.is_some() || stream.parts_in_flight.len() >= limits::SNAPSHOT_PARTS_IN_FLIGHT_MAX {
             return;
         }
-        // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it
-        // can acknowledge anything. Twice the window stops both.
-        let full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
+
+        let read = ReadId(self.ids.next());
+        stream.reading = Some(read);
+        self.reads.insert(read, host);
+
+        let at = at.clone();
+        let bytes_max = stream.pace.bytes().min(limits::SNAPSHOT_BYTES_MAX);
+        if stream.held.is_empty() {
+            out.push(Output::ReadSnapshot { read, at, bytes_max });
+        } else {
+            out.push(Output::ReadMissed { read, at, bytes_max, held: stream.held.clone() });
+        }
+    }
+
+    /// Reads the entries that are due, unless a read is pending or too much is in flight.
+    fn read_entries(&mut self, now: Instant, host: HostId, out: &mut Outputs) {
+        let without_primary: Vec<HostId> =
+            self.streams.iter().filter(|(_, stream)| stream.to.is_none()).map(|(host, _)| *host).collect();
+        let Some(stream) = self.streams.get_mut(&host) else { return };
+        if stream.state != State::Streaming || stream.reading.is_some() || stream.is_saturated() {
+            return;
+        }
+
+        // Other hosts normally deliver their own entries.
         let overdue = stream.overdue_entries(now, &foreign(&self.committed, self.host));
         let is_forwarded = |origin: Origin| {
             overdue.get(origin) > Seq::ZERO || (origin.host != host && without_primary.contains(&origin.host))
         };
-        let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
-        let unsent: Vec<Origin> = unsent.map(|(origin, _)| origin).collect();
-        // Forwarded and local entries may depend on each other, so they travel together even if the window is full.
-        let with_own = !full || unsent.iter().any(|origin| is_forwarded(*origin));
-        let wanted =
-            unsent.into_iter().filter(|origin| is_forwarded(*origin) || (origin.host == self.host && with_own));
-        let after: Vec<(Origin, Seq)> = wanted.map(|origin| (origin, stream.sent.get(origin))).collect();
+        let mut after = stream.unsent(&self.committed);
+
+        // A full window stops this host's own entries, but not forwarded ones: the receiver may need those before it
+        // can acknowledge anything. The two kinds may depend on each other, so they then travel together.
+        let is_window_full = stream.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
+        let sends_own = !is_window_full || after.iter().any(|(origin, _)| is_forwarded(*origin));
+        after.retain(|(origin, _)| is_forwarded(*origin) || (origin.host == self.host && sends_own));
         if after.is_empty() {
             return;
         }
+
         let read = ReadId(self.ids.next());
         stream.reading = Some(read);
         self.reads.insert(read, host);
@@ -259,11 +296,13 @@ impl ReplicationSender {
         self.committed.merge(&chunk.store_state.vector);
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
         stream.reading = None;
+
         if !chunk.cut.is_empty() {
             stream.timer_from = now;
             stream.state = State::Offering { cut: chunk.store_state.cut };
             return stream.offer(out);
         }
+
         if chunk.batches.is_empty() {
             return;
         }
@@ -277,9 +316,9 @@ impl ReplicationSender {
         let Some(host) = self.reads.remove(&read) else { return };
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
         stream.reading = None;
+
         if stream.state == State::Streaming {
-            let unsent = self.committed.iter().filter(|(origin, seq)| *seq > stream.sent.get(*origin));
-            let cut = unsent.map(|(origin, _)| (origin, stream.sent.get(origin).next())).collect();
+            let cut = stream.unsent(&self.committed).into_iter().map(|(origin, sent)| (origin, sent.next())).collect();
             stream.state = State::Offering { cut };
             stream.timer_from = now;
             stream.offer(out);
@@ -303,11 +342,13 @@ impl ReplicationSender {
         self.committed.merge(&vector);
         let Some(stream) = self.streams.get_mut(&host).filter(|stream| stream.reading == Some(read)) else { return };
         stream.reading = None;
+
         let State::Snapshot { at } = &mut stream.state else { return };
         if stream.parts_in_flight.is_empty() {
             stream.timer_from = now;
         }
         stream.parts_in_flight.push_back(now);
+
         let begins = std::mem::replace(at, chunk.next.clone()).unwrap_or_default();
         let part = Part { at: begins, bytes: chunk.bytes, next: chunk.next, vector };
         stream.send(SenderMessage::SnapshotPart(part), out);
@@ -320,10 +361,12 @@ impl ReplicationSender {
         if stream.state != State::Streaming || stream.digests_reading.is_some() {
             return;
         }
+
         let both = self.committed.iter().map(|(origin, seq)| (origin, seq.min(stream.held.get(origin))));
         let whole = both.map(|(origin, seq)| (origin, Seq(seq.0 - seq.0 % self.block)));
         let upto = whole.filter(|(origin, seq)| *seq > stream.digests_sent.get(*origin));
         let upto: VersionVector = upto.take(limits::LOG_DIGESTS_ORIGINS_MAX).collect();
+
         if !upto.is_empty() {
             let read = ReadId(self.ids.next());
             let after = upto.iter().map(|(origin, _)| (origin, stream.digests_sent.get(origin))).collect();
@@ -353,6 +396,7 @@ impl ReplicationSender {
             if stream.due().is_none_or(|at| now < at) {
                 continue;
             }
+
             if stream.must_reopen(now) {
                 stream.back_off_if_stalled(now, host);
                 if stream.opened_at.is_some() {
@@ -376,6 +420,7 @@ impl ReplicationSender {
     pub(crate) fn keep_links(&mut self, now: Instant, out: &mut Outputs) {
         let is_idle = |stream: &Stream| stream.state == State::Streaming && now >= stream.sent_at + limits::LINK_USE;
         self.streams.values_mut().filter(|stream| is_idle(stream)).for_each(|stream| stream.probe(now, out));
+
         // Only sending restores a broken link, and the next `Open` may be seconds away.
         let is_unanswered =
             |stream: &Stream| stream.opened_at.is_some() && now >= stream.sent_at + limits::FORWARD_AFTER;
@@ -405,7 +450,7 @@ impl Stream {
             in_flight: VecDeque::new(),
             parts_in_flight: VecDeque::new(),
             pace: Pace::new(),
-            foreign_mark: None,
+            forward_timer: None,
             digests_sent: VersionVector::new(),
             digests_reading: None,
             timer_from: now,
@@ -429,6 +474,12 @@ impl Stream {
         }
     }
 
+    /// The origins of which the store has unsent entries, each with the last sequence number that was sent.
+    fn unsent(&self, committed: &VersionVector) -> Vec<(Origin, Seq)> {
+        let unsent = committed.iter().filter(|(origin, seq)| *seq > self.sent.get(*origin));
+        unsent.map(|(origin, _)| (origin, self.sent.get(origin))).collect()
+    }
+
     /// Whether these local entries directly follow those already sent, and fit into the window.
     fn can_send_next(&self, made: &EntryBatch) -> bool {
         let is_idle = self.state == State::Streaming && self.reading.is_none();
@@ -445,7 +496,7 @@ impl Stream {
             self.progress_at = now;
             self.timer_from = now;
         }
-        self.in_flight.push_back((now, last));
+        self.in_flight.push_back(InFlight { sent_at: now, last });
         self.sent_at = now;
         self.send(SenderMessage::Batch { hlc, batches }, out);
     }
@@ -470,26 +521,35 @@ impl Stream {
             self.held = vector;
             return;
         }
+
+        // Streaming begins after what the receiver holds, whatever an earlier stream has sent.
         if matches!(self.state, State::Opening | State::Offering { .. }) {
             self.state = State::Streaming;
             self.sent = vector.clone();
-            // Backdate the mark to forward at once, so that this stream delivers all origins in one causal order.
-            self.foreign_mark = Some((now - self.ack_timeout, foreign.clone()));
+            // Backdate the timer to forward at once, so that this stream delivers all origins in one causal order.
+            self.forward_timer = Some(ForwardTimer { started: now - self.ack_timeout, entries: foreign.clone() });
         }
+
         self.sent.merge(&vector);
         self.held = vector;
-        let acknowledged = self.in_flight.iter().rfind(|(_, last)| self.held.covers(last)).map(|(sent_at, _)| *sent_at);
-        let was_full = self.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX;
-        self.in_flight.retain(|(_, last)| !self.held.covers(last));
-        if let Some(sent_at) = acknowledged {
-            if was_full {
-                self.pace.on_acknowledged(now.since(sent_at));
-            }
-            self.adapt_ack_timeout(now.since(sent_at));
-            self.progress_at = now;
-            if self.in_flight.is_empty() {
-                self.stall_timeout = limits::REPLICATION_STALL;
-            }
+        self.remove_acknowledged(now);
+    }
+
+    /// Removes the messages in flight that the receiver holds, and adapts to the round trip of the newest of them.
+    fn remove_acknowledged(&mut self, now: Instant) {
+        let Some(newest) = self.in_flight.iter().rfind(|message| self.held.covers(&message.last)) else { return };
+        let round_trip = now.since(newest.sent_at);
+
+        // Only a full window shows what the link can carry.
+        if self.in_flight.len() >= limits::BATCHES_IN_FLIGHT_MAX {
+            self.pace.on_acknowledged(round_trip);
+        }
+        self.adapt_ack_timeout(round_trip);
+
+        self.in_flight.retain(|message| !self.held.covers(&message.last));
+        self.progress_at = now;
+        if self.in_flight.is_empty() {
+            self.stall_timeout = limits::REPLICATION_STALL;
         }
     }
 
@@ -505,14 +565,16 @@ impl Stream {
         }
     }
 
-    /// Updates the mark, and returns the other hosts' entries that the receiver should have reported by now.
+    /// Restarts the timer once the receiver has its entries. Returns those that it should have reported by now.
     fn overdue_entries(&mut self, now: Instant, foreign: &VersionVector) -> VersionVector {
-        if self.foreign_mark.as_ref().is_none_or(|(_, mark)| self.held.covers(mark)) {
-            self.foreign_mark = (!self.held.covers(foreign)).then(|| (now, foreign.clone()));
+        self.forward_timer.take_if(|timer| self.held.covers(&timer.entries));
+        if self.forward_timer.is_none() && !self.held.covers(foreign) {
+            self.forward_timer = Some(ForwardTimer { started: now, entries: foreign.clone() });
         }
-        match &self.foreign_mark {
-            Some((at, mark)) if now >= *at + self.ack_timeout => {
-                mark.iter().filter(|(origin, seq)| *seq > self.held.get(*origin)).collect()
+
+        match &self.forward_timer {
+            Some(timer) if now >= timer.started + self.ack_timeout => {
+                timer.entries.iter().filter(|(origin, seq)| *seq > self.held.get(*origin)).collect()
             }
             Some(_) | None => VersionVector::new(),
         }
@@ -541,7 +603,7 @@ impl Stream {
         if self.is_stalled(now) {
             let batches = self.in_flight.len();
             let held = &self.held;
-            let first = self.in_flight.front().map(|(_, last)| last);
+            let first = self.in_flight.front().map(|message| &message.last);
             let seconds = self.stall_timeout.as_secs();
             tracing::warn!(
                 %host, to = ?self.to, batches, ?first, ?held,
@@ -580,6 +642,16 @@ impl Stream {
         }
     }
 
+    /// When the timer's entries are forwarded, if some are unsent and nothing holds them up. Later entries wait for the
+    /// next timer.
+    fn forward_at(&self) -> Option<Instant> {
+        let timer = self.forward_timer.as_ref()?;
+        if self.reading.is_some() || self.is_saturated() || self.sent.covers(&timer.entries) {
+            return None;
+        }
+        Some(timer.started + self.ack_timeout)
+    }
+
     /// The stream's next timeout.
     fn due(&self) -> Option<Instant> {
         self.to?;
@@ -589,10 +661,7 @@ impl Stream {
             State::Streaming => {
                 let silence = self.silent_at().min(self.progress_at + self.stall_timeout);
                 let silence = (!self.in_flight.is_empty()).then_some(silence);
-                // Only unsent entries of the mark need a timer. Later entries wait for the next mark.
-                let idle = self.reading.is_none() && !self.is_saturated();
-                let unsent = self.foreign_mark.as_ref().filter(|(_, mark)| idle && !self.sent.covers(mark));
-                silence.into_iter().chain(unsent.map(|(at, _)| *at + self.ack_timeout)).min()
+                silence.into_iter().chain(self.forward_at()).min()
             }
             State::Offering { .. } => Some(self.timer_from + limits::SNAPSHOT_TIMEOUT),
             State::Snapshot { .. } => {

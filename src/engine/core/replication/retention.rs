@@ -43,15 +43,18 @@ impl Retention {
         has_ended: impl Fn(Origin) -> bool,
     ) -> Option<VersionVector> {
         let all_known = u32::try_from(others.len()).is_ok_and(|known| known + 1 >= hosts);
-        let moves = own.iter().filter_map(|(origin, held)| {
+        let mut next = VersionVector::new();
+        for (origin, held) in own.iter() {
             let common = if all_known { common(held, origin, others) } else { 0 };
             let (kept, step) = if has_ended(origin) { (0, 1) } else { (self.kept, self.step()) };
             let enough = common.min(held.0.saturating_sub(kept));
             let target = enough.max(held.0.saturating_sub(self.max));
+
             let from = cut.get(origin).0;
-            (target >= from.saturating_add(step)).then(|| (origin, Seq(target.min(from + limits::CUT_ENTRIES_MAX))))
-        });
-        let next: VersionVector = moves.collect();
+            if target >= from.saturating_add(step) {
+                next.set(origin, Seq(target.min(from + limits::CUT_ENTRIES_MAX)));
+            }
+        }
         (!next.is_empty()).then_some(next)
     }
 
@@ -112,7 +115,7 @@ impl Trimming {
         self.next = now + self.every;
         self.requested = Requested::No;
         // Wait until a fraction of the limit can be removed, so that steady posting causes few trims.
-        let share = self.kept.max_count.filter(|_| self.kept.max_age.is_none()).unwrap_or(0) / 1_024;
+        let share = if self.kept.max_age.is_none() { self.kept.max_count.unwrap_or(0) / 1_024 } else { 0 };
         self.rows_min = to_usize(share).clamp(1, limits::TRIM_ROWS_MAX);
     }
 
@@ -155,14 +158,15 @@ impl Trimming {
             self.next = now.mono + limits::TRIM_PAUSE;
             return None;
         }
+
         let rows_min = self.rows_min;
         self.restart_interval(now.mono);
-        let since = |age: Duration| Hlc::at(Wall(now.wall.0.saturating_sub(micros(age))));
         if agreement == Agreement::NotAll {
             return None;
         }
+
         let age = self.kept.max_age.filter(|age| steady >= limits::TRIM_CLOCK_STEADY.min(*age));
-        let since = age.map_or(Hlc::ZERO, since);
+        let since = age.map_or(Hlc::ZERO, |age| Hlc::at(Wall(now.wall.0.saturating_sub(micros(age)))));
         self.requested = Requested::Yes;
         Some(RetentionLimits { since, posts: self.kept.max_count, rows_min })
     }

@@ -55,6 +55,7 @@ impl Stability {
             self.next = None;
             return self.stable;
         }
+
         // The first round may only finish an old candidate.
         for _ in 0..2 {
             let next = self.next.get_or_insert_with(|| Candidate::Spreading(newest, progress.own().clone()));
@@ -63,6 +64,7 @@ impl Stability {
             {
                 *next = Candidate::Collecting(*at, progress.held_by_any());
             }
+
             match next {
                 Candidate::Collecting(at, entries) if progress.high_watermark().covers(entries) => self.stable = *at,
                 Candidate::Collecting(_, entries) if progress.is_lost(entries) => {}

@@ -71,7 +71,7 @@ impl Director {
         let first_time = self.watchers.insert(client);
         let assignment = self.assignment(now, cluster);
         // Count each client once, or repeated requests could grow this list without limit.
-        if let Some(first) = assignment.hosts.first().filter(|_| first_time) {
+        if first_time && let Some(first) = assignment.hosts.first() {
             self.assigned.push_back((now, first.host));
         }
         assignment
@@ -80,26 +80,29 @@ impl Director {
     /// Ranks all hosts by fitness, then by load.
     fn assignment(&mut self, now: Instant, cluster: &ClusterView) -> Assignment {
         while self.assigned.pop_front_if(|(at, _)| now >= *at + REPORTED_AFTER).is_some() {}
+
         let mut ranked: Vec<(Fit, u32, AssignedHost)> = Vec::new();
-        let down = |host| {
-            let processes =
-                serve_order(cluster.topology, host).into_iter().filter_map(|id| cluster.topology.process(id));
-            let processes = processes.map(|p| AssignedProcess { id: p.id, addr: p.addr }).collect();
-            AssignedHost { host, serving: None, epoch: Epoch::ZERO, ready: false, processes }
-        };
         for view in &cluster.hosts {
+            let record = &view.record;
             let fit = fit(cluster, view);
-            let HostView { record, up } = view;
             let load = record.sessions.saturating_add(self.unreported(record.host));
-            let serving = record.serving.filter(|_| *up);
-            let ready = fit <= Fit::Copy;
-            ranked.push((fit, load, AssignedHost { serving, epoch: record.epoch, ready, ..down(record.host) }));
+            let host = AssignedHost {
+                serving: view.serving(),
+                epoch: record.epoch,
+                ready: fit <= Fit::Copy,
+                ..without_primary(cluster, record.host)
+            };
+            ranked.push((fit, load, host));
         }
+
         // List hosts without a record too. A client tries even hosts that are down before it gives up entries that it
         // has seen.
-        let is_unheard = |host: &HostId| cluster.hosts.iter().all(|view| view.record.host != *host);
-        let unheard = cluster.topology.hosts.iter().map(|host| host.id).filter(is_unheard);
-        ranked.extend(unheard.map(|host| (Fit::Down, 0, down(host))));
+        for host in &cluster.topology.hosts {
+            if cluster.hosts.iter().all(|view| view.record.host != host.id) {
+                ranked.push((Fit::Down, 0, without_primary(cluster, host.id)));
+            }
+        }
+
         ranked.sort_by_key(|(fit, load, host)| (*fit, *load, host.host));
         Assignment { director: cluster.director, hosts: ranked.into_iter().map(|(_, _, host)| host).collect() }
     }
@@ -127,8 +130,13 @@ impl Director {
                     continue;
                 }
             }
-            let serving = record.serving.filter(|_| *up);
-            routes.push(Route { host: record.host, serving, epoch: record.epoch, fit: fit(cluster, view) });
+
+            routes.push(Route {
+                host: record.host,
+                serving: view.serving(),
+                epoch: record.epoch,
+                fit: fit(cluster, view),
+            });
         }
         routes
     }
@@ -151,6 +159,7 @@ impl Director {
                 sessions.broadcast(&ServerFrame::Assigned(self.assignment(now, cluster)), out);
             }
         }
+
         if self.watchers.is_empty() {
             return;
         }
@@ -176,10 +185,17 @@ impl Director {
     }
 }
 
+/// A host of which only the processes are known, in the order in which they would become its primary.
+fn without_primary(cluster: &ClusterView, host: HostId) -> AssignedHost {
+    let processes = serve_order(cluster.topology, host).into_iter().filter_map(|id| cluster.topology.process(id));
+    let processes = processes.map(|process| AssignedProcess { id: process.id, addr: process.addr }).collect();
+    AssignedHost { host, serving: None, epoch: Epoch::ZERO, ready: false, processes }
+}
+
 fn fit(cluster: &ClusterView, view: &HostView) -> Fit {
     let record = &view.record;
     let has_workers = cluster.topology.host(record.host).is_some_and(HostSpec::has_workers);
-    match (record.serving.filter(|_| view.up), record.fitness) {
+    match (view.serving(), record.fitness) {
         (None, _) => Fit::Down,
         (Some(_), Fitness::CatchingUp) => Fit::Behind,
         (Some(_), Fitness::DiskFull) => Fit::Full,

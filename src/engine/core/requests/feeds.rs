@@ -100,6 +100,14 @@ struct Detached {
     awaits: Option<VersionVector>,
 }
 
+/// What the detached streams that share a read have in common.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct ReadStart {
+    cursor: VersionVector,
+    /// Whether the read belongs to a round.
+    is_near: bool,
+}
+
 /// A read for the detached streams at one cursor.
 #[derive(Debug)]
 struct Read {
@@ -162,8 +170,18 @@ pub(crate) struct Feeds {
 impl Feeds {
     /// Starts with no streams. Read ids include the epoch, so a late result from an earlier epoch matches no read.
     pub(crate) fn new(epoch: Epoch, readers: Readers) -> Self {
-        let (feeds, live, detached, reads, round, waiting, counts) = Default::default();
-        Self { epoch, feeds, live, detached, reads, round, waiting, counts, last_read: epoch.0 << 32, readers }
+        Self {
+            epoch,
+            feeds: BTreeMap::new(),
+            live: LiveGroup::default(),
+            detached: BTreeMap::new(),
+            reads: BTreeMap::new(),
+            round: BTreeSet::new(),
+            waiting: VecDeque::new(),
+            counts: Counts::default(),
+            last_read: epoch.0 << 32,
+            readers,
+        }
     }
 
     /// Whether an account may open another stream. The limit per connection applies where streams are accepted.
@@ -172,7 +190,7 @@ impl Feeds {
     }
 
     /// Whether an anonymous client may open another stream.
-    pub(crate) fn has_room_for_nameless(&self) -> bool {
+    pub(crate) fn has_room_for_anonymous(&self) -> bool {
         self.counts.total() < limits::NAMELESS_FEEDS_MAX
     }
 
@@ -180,11 +198,13 @@ impl Feeds {
     pub(crate) fn open(&mut self, now: Instant, new: NewFeed, user: UserId, share: Share) {
         let NewFeed { id: feed, client, request: StreamRequest { key, kind, scope }, mut seen, since } = new;
         seen.merge(&since);
-        let readers = if self.has_room_for_nameless() { self.readers } else { Readers::People };
+
+        let readers = if self.has_room_for_anonymous() { self.readers } else { Readers::People };
         let account = if let Share::Person(person) = share { Some(person) } else { None };
         let subscription = StreamSubscription { feed, user, account, kind, readers, scope, is_for_app: key.is_some() };
         self.feeds.insert(feed, Feed { client, share, subscription, unwritten: 0 });
         self.counts.add(share);
+
         self.detached
             .insert(feed, Detached { position: Position { cursor: since, read_at: None }, awaits: Some(seen) });
         self.waiting.push_back((now + limits::TOKEN_WAIT, feed));
@@ -203,6 +223,7 @@ impl Feeds {
         if self.waiting.front().is_none_or(|(at, _)| now < *at) {
             return;
         }
+
         let mut still = Vec::new();
         while let Some((_, id)) = self.waiting.pop_front_if(|(at, _)| now >= *at) {
             let Some(feed) = self.detached.get_mut(&id) else { continue };
@@ -214,6 +235,7 @@ impl Feeds {
             }
         }
         self.waiting.extend(still);
+
         self.advance(.., high_watermark, out);
     }
 
@@ -238,37 +260,62 @@ impl Feeds {
         out: &mut Outputs,
     ) {
         let begins_round = self.round.is_empty();
-        let read_at = entries(high_watermark);
-        let mut groups: BTreeMap<(VersionVector, bool), Vec<&Feed>> = BTreeMap::new();
-        let leaves = |id: &FeedId, Detached { position, awaits }: &mut Detached| {
+
+        for (start, feeds) in self.take_due(which, high_watermark) {
+            self.read_detached(start, &feeds, high_watermark, out);
+        }
+
+        if begins_round && !self.live.members.is_empty() && self.live.position.is_due(high_watermark) {
+            self.read_live(high_watermark, out);
+        }
+    }
+
+    /// Moves the detached streams that have caught up into the live group. Takes those whose read is due, and groups
+    /// them by where it starts.
+    fn take_due(
+        &mut self,
+        which: impl RangeBounds<FeedId>,
+        high_watermark: &VersionVector,
+    ) -> BTreeMap<ReadStart, Vec<FeedId>> {
+        let is_in_round = !self.round.is_empty();
+        let mut groups: BTreeMap<ReadStart, Vec<FeedId>> = BTreeMap::new();
+        let taken = self.detached.extract_if(which, |id, Detached { position, awaits }| {
             awaits.take_if(|seen| high_watermark.covers(seen));
-            let feed = &self.feeds[id];
+            let unwritten = self.feeds[id].unwritten;
+            if awaits.is_some() || unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX {
+                return false;
+            }
+
+            // A stream that is nearly there moves only in step with the live group.
             let is_near = position.is_near(high_watermark);
-            if awaits.is_some() || feed.unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX || (is_near && !begins_round) {
+            if is_near && is_in_round {
                 return false;
             }
             if is_near && self.live.try_add(*id, position) {
                 return true;
             }
-            let is_due = feed.unwritten == 0 && position.is_due(high_watermark);
+
+            let is_due = unwritten == 0 && position.is_due(high_watermark);
             if is_due {
-                groups.entry((position.cursor.clone(), is_near)).or_default().push(feed);
+                groups.entry(ReadStart { cursor: position.cursor.clone(), is_near }).or_default().push(*id);
             }
             is_due
-        };
-        self.detached.extract_if(which, leaves).for_each(drop);
-        for ((from, is_near), feeds) in groups {
-            self.last_read += 1;
-            let read = ReadId(self.last_read);
-            self.round.extend(is_near.then_some(read));
-            let streams = feeds.iter().map(|feed| feed.subscription.clone()).collect();
-            let feeds = feeds.iter().map(|feed| (feed.subscription.feed, feed.share)).collect();
-            self.reads.insert(read, Read { feeds, read_at });
-            out.push(Output::ReadStreams { read, from, high_watermark: high_watermark.clone(), streams });
+        });
+        taken.for_each(drop);
+        groups
+    }
+
+    fn read_detached(&mut self, start: ReadStart, ids: &[FeedId], high_watermark: &VersionVector, out: &mut Outputs) {
+        self.last_read += 1;
+        let read = ReadId(self.last_read);
+        if start.is_near {
+            self.round.insert(read);
         }
-        if begins_round && !self.live.members.is_empty() && self.live.position.is_due(high_watermark) {
-            self.read_live(high_watermark, out);
-        }
+
+        let streams = ids.iter().map(|id| self.feeds[id].subscription.clone()).collect();
+        let feeds = ids.iter().map(|id| (*id, self.feeds[id].share)).collect();
+        self.reads.insert(read, Read { feeds, read_at: entries(high_watermark) });
+        out.push(Output::ReadStreams { read, from: start.cursor, high_watermark: high_watermark.clone(), streams });
     }
 
     fn read_live(&mut self, high_watermark: &VersionVector, out: &mut Outputs) {
@@ -294,6 +341,7 @@ impl Feeds {
         if self.live.read.take_if(|live| *live == read).is_some() {
             return self.on_live_read(result, seen, out);
         }
+
         let Some(Read { feeds, read_at }) = self.reads.remove(&read) else { return };
         for (id, share) in feeds {
             match &result {
@@ -307,6 +355,7 @@ impl Feeds {
                 }
             }
         }
+
         if let Ok((steps, cursor)) = result {
             steps.into_iter().for_each(|step| self.deliver(step, &cursor, seen, out));
         }
@@ -319,6 +368,7 @@ impl Feeds {
             Ok(read) => read,
             Err(error) => return self.live.members.clone().into_iter().for_each(|id| self.end(id, error.clone(), out)),
         };
+
         for step in steps {
             let Some(feed) = self.feeds.get(&step.feed) else { continue };
             if step.events.is_ok() && feed.unwritten >= limits::STREAM_FRAMES_UNWRITTEN_MAX {
@@ -339,6 +389,7 @@ impl Feeds {
             return;
         }
         self.live.announced = Some((now, reached));
+
         let is_idle = |id: &FeedId| self.feeds[id].unwritten == 0;
         let idle = Vec::from_iter(self.live.members.iter().copied().filter(is_idle));
         let cursor = self.live.position.cursor.clone();

@@ -66,12 +66,17 @@ impl PendingAcks {
 
     fn take(&mut self, upto: &VersionVector, mut is_taken: impl FnMut(&PendingAck) -> bool) -> Vec<PendingAck> {
         let mut taken = Vec::new();
-        for (origin, seq) in upto.iter().filter(|_| self.count > 0) {
+        if self.is_empty() {
+            return taken;
+        }
+
+        for (origin, seq) in upto.iter() {
             let range = EntryId { origin, seq: Seq::ZERO }..=EntryId { origin, seq };
             for acks in self.acks.range_mut(range).map(|(_, acks)| acks) {
                 taken.extend(acks.extract_if(.., |ack| is_taken(ack)));
             }
         }
+
         if !taken.is_empty() {
             self.count -= taken.len();
             self.acks.retain(|_, acks| !acks.is_empty());

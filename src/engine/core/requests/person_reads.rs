@@ -12,8 +12,12 @@ use gaggle_base::id::ClientId;
 use gaggle_base::limits;
 use gaggle_protocol::model::requests::query::Query;
 
-/// A user, and whether the query is a long one. Long and short queries have separate limits.
-type Reader = (Share, bool);
+/// What a read counts against. A user's long and short queries have separate limits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Reader {
+    share: Share,
+    is_long: bool,
+}
 
 /// The unfinished reads of a primary, by client and request number.
 #[derive(Debug, Default)]
@@ -26,8 +30,8 @@ impl PersonReads {
     /// Admits a read and chooses its queue, or rejects it if the user has too many. A user with many short reads is
     /// moved to the queue for long ones.
     pub(crate) fn add(&mut self, request: (ClientId, u64), share: Share, query: &Query) -> Result<Length, Refusal> {
-        let reader = (share, query.is_long());
-        let max = if reader.1 { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
+        let reader = Reader { share, is_long: query.is_long() };
+        let max = if reader.is_long { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
         // A probe checks that the server is alive, so it is exempt from the limit.
         let count = if *query == Query::WhoAmI { 0 } else { self.counts.of(&reader) };
         // Reject a request number that is in use, or the second response would release the first read's slot.
@@ -35,9 +39,10 @@ impl PersonReads {
             let message = "too many of your queries are waiting: try again in a moment";
             return Err(Refusal::new(ErrorCode::Busy, message));
         }
+
         self.counts.add(reader);
         self.requests.insert(request, reader);
-        Ok(if reader.1 || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
+        Ok(if reader.is_long || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
     }
 
     pub(crate) fn has(&self, request: (ClientId, u64)) -> bool {

@@ -110,10 +110,12 @@ impl Sessions {
                 "only processes of the cluster may send requests for another user",
             ));
         }
+
         if *session == Session::None {
             *session = Session::Open;
         }
         *requested_at = now;
+
         let key = named.unwrap_or_else(|| match rank {
             Rank::Person => *own,
             Rank::Operator => operator_key(),

@@ -79,7 +79,9 @@ impl WaitingRequests {
             // Once a client's request is blocked, its later ones are too. There may be a thousand, so skip their
             // tokens.
             let is_ready = !blocked.contains(client) && high_watermark.covers(&request.token.vector);
-            blocked.extend((!is_ready).then_some(*client));
+            if !is_ready {
+                blocked.insert(*client);
+            }
             is_ready
         })
     }

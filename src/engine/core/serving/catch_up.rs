@@ -28,7 +28,7 @@ pub(super) struct CatchUp {
     /// When the vector of each other host was last known.
     seen: BTreeMap<HostId, Instant>,
     /// Whether the last comparison has found a reason not to be ready even after `ready_by`.
-    is_outdone: bool,
+    is_far_behind: bool,
 }
 
 /// Whether a host holds so much more that accounts would be unknown here, and their names would seem free.
@@ -40,7 +40,7 @@ fn has_far_more(view: &HostView, own: &StoreState) -> bool {
 
 impl CatchUp {
     pub(super) fn new(now: Instant) -> Self {
-        Self { wanted: VersionVector::new(), ready_by: now + CATCH_UP_MAX, seen: BTreeMap::new(), is_outdone: false }
+        Self { wanted: VersionVector::new(), ready_by: now + CATCH_UP_MAX, seen: BTreeMap::new(), is_far_behind: false }
     }
 
     /// Raises the goal to what the reachable hosts hold now.
@@ -62,7 +62,7 @@ impl CatchUp {
                 self.wanted.merge(&record.vector);
             }
         }
-        self.is_outdone = members.views().any(|view| has_far_more(view, own) || self.yields_to(view, own));
+        self.is_far_behind = members.views().any(|view| has_far_more(view, own) || self.yields_to(view, own));
     }
 
     /// Whether clients must use that host instead. Of two hosts that lack each other's entries, only the one with fewer
@@ -82,6 +82,6 @@ impl CatchUp {
 
     /// Whether the host has enough data to attract clients.
     pub(super) fn is_ready(&self, now: Instant, own: &StoreState) -> bool {
-        !self.is_outdone && !self.is_pending(now, own)
+        !self.is_far_behind && !self.is_pending(now, own)
     }
 }

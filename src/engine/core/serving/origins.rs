@@ -74,7 +74,7 @@ impl Serving {
 
     /// The origin that this host writes under, and its length, unless that is being decided.
     fn current_origin(&self) -> Option<(Origin, Seq)> {
-        let settled = self.leadership().filter(|one| one.comparison.is_none() && one.primary.has_begun())?;
+        let settled = self.leadership().filter(|one| one.comparison.is_none() && one.primary.is_origin_committed())?;
         let own = settled.primary.store_state();
         own.origin.map(|origin| (origin, own.vector.get(origin)))
     }
@@ -105,27 +105,40 @@ impl Serving {
     fn resume_confirmed_origin(&mut self, out: &mut Outputs) {
         let Some((current, length)) = self.current_origin() else { return };
         // A damaged store may have entries that no peer knows of, which are salvaged later.
-        let is_over = length > Seq::ZERO || self.replacement == Replacement::Refilling;
-        let confirmed = if is_over { None } else { self.confirmed_origin(current.lane()) };
-        let Some(leadership) = self.leadership_mut().filter(|_| is_over || confirmed.is_some()) else { return };
-        leadership.confirmation = None;
-        if let Some(origin) = confirmed {
-            tracing::info!(%origin, "all hosts have confirmed a retired log: continuing it");
-            leadership.primary.begin(origin, out);
+        if length > Seq::ZERO || self.replacement == Replacement::Refilling {
+            if let Some(leadership) = self.leadership_mut() {
+                leadership.confirmation = None;
+            }
+            return;
         }
+
+        let Some(origin) = self.confirmed_origin(current.lane()) else { return };
+        let Some(leadership) = self.leadership_mut() else { return };
+        tracing::info!(%origin, "all hosts have confirmed a retired log: continuing it");
+        leadership.confirmation = None;
+        leadership.primary.set_origin(origin, out);
     }
 
     /// The retired origin to return to under the first two rules of the table, once all peers have reported.
     fn confirmed_origin(&self, lane: u32) -> Option<Origin> {
         let leadership = self.leadership()?;
-        let is_complete = |one: &&Confirmation| self.others.keys().all(|host| one.reported.contains(host));
-        let Confirmation { left, held, .. } = leadership.confirmation.as_ref().filter(is_complete)?;
+        let Confirmation { left, reported, held } = leadership.confirmation.as_ref()?;
+        if !self.others.keys().all(|host| reported.contains(host)) {
+            return None;
+        }
+
         let own = &leadership.primary.store_state().vector;
         let mut retired = self.retired_origins(lane);
         retired.retain(|origin| held.get(*origin) <= own.get(*origin));
-        let left = retired.iter().find(|origin| *left == Some((**origin, own.get(**origin))));
-        let left = left.filter(|_| retired.len() >= limits::HOST_ORIGINS_MAX);
-        left.or(retired.first().filter(|_| own.len() >= limits::CROWDED_ORIGINS)).copied()
+
+        if retired.len() >= limits::HOST_ORIGINS_MAX
+            && let Some((origin, length)) = *left
+            && retired.contains(&origin)
+            && own.get(origin) == length
+        {
+            return Some(origin);
+        }
+        if own.len() >= limits::CROWDED_ORIGINS { retired.first().copied() } else { None }
     }
 
     /// This host's former origins in a lane, except those of which another host is known to hold more.
@@ -141,9 +154,12 @@ impl Serving {
 
     /// Switches to a new random origin, or to a retired one if the cluster has too many.
     pub(super) fn begin_incarnation(&mut self, out: &mut Outputs) {
-        let current = self.current_origin().filter(|_| !self.has_wrong_lane());
-        let lane = current.map_or_else(|| self.free_lane(), |(origin, _)| origin.lane());
+        let lane = match self.current_origin() {
+            Some((current, _)) if !self.has_wrong_lane() => current.lane(),
+            Some(_) | None => self.free_lane(),
+        };
         let retired = if self.is_exhausted() { self.retired_origins(lane) } else { Vec::new() };
+
         let State::Leading(leadership) = &mut self.state else { return };
         let own = leadership.primary.store_state();
         let origin = if retired.is_empty() {
@@ -159,8 +175,9 @@ impl Serving {
             // The alternative is to reject writes. A random choice collides only if a lost state made the same one.
             retired[to_usize(self.incarnations.next_u32()) % retired.len()]
         };
+
         tracing::info!(%origin, "started a new log for this host");
-        leadership.primary.begin(origin, out);
+        leadership.primary.set_origin(origin, out);
     }
 }
 
@@ -169,7 +186,10 @@ impl Leadership {
     pub(super) fn notice_rollback(&mut self, host: HostId, out: &mut Outputs) {
         let own = self.primary.store_state();
         let Some(at_start) = &mut self.held_at_start else { return };
-        if let Some(origin) = own.origin.filter(|_| self.comparison.is_none() && self.primary.has_begun()) {
+        if let Some(origin) = own.origin
+            && self.comparison.is_none()
+            && self.primary.is_origin_committed()
+        {
             at_start.raise(origin, Seq(u64::MAX));
         }
         if own.vector.iter().any(|(origin, seq)| origin.host == host && seq > at_start.get(origin)) {

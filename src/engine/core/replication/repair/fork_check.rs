@@ -76,13 +76,11 @@ impl ForkChecks {
     ) -> Option<HostId> {
         let host = *self.checks.iter().find(|(_, check)| check.request.id == id)?.0;
         if let Finding::Summary(theirs, _) = finding {
-            send(
-                me,
-                RepairRequest { id, common: VersionVector::new(), query: RepairQuery::Verify(theirs.clone()) },
-                out,
-            );
+            let query = RepairQuery::Verify(theirs.clone());
+            send(me, RepairRequest { id, common: VersionVector::new(), query }, out);
             return None;
         }
+
         self.checks.remove(&host);
         matches!(finding, Finding::Differing(missing) if !missing.is_empty()).then_some(host)
     }

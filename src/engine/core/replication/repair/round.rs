@@ -86,7 +86,9 @@ impl Round {
                 if matches!(stage, Stage::Coarse | Stage::Fine) && spans.len() <= limits::REPAIR_ROWS_MAX =>
             {
                 let deeper = if stage == Stage::Coarse { Stage::Fine } else { Stage::FetchPermanent };
-                spans.iter().filter(|_| stage == Stage::Fine).for_each(|span| self.defer(span));
+                if stage == Stage::Fine {
+                    spans.iter().for_each(|span| self.defer(span));
+                }
                 self.stack.extend(spans.into_iter().rev().map(|span| (deeper, span)));
                 Next::Continue
             }
