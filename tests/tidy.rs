@@ -244,11 +244,13 @@ fn check_viewer(path: &str, code: &str) -> Vec<String> {
     lines.map(|(number, _)| format!("{path}:{}: builds a PostView: get it from `Viewer::reveal`", number + 1)).collect()
 }
 
-/// Finds statements like `let (a, b) = (x, y);`, whose reader must count commas to pair each name with its value.
+/// Finds statements like `let (a, b) = (x, y);`, whose reader must count commas to pair each name with its value, and
+/// `let (a, b) = Default::default();`, which shows no value at all.
 fn check_packing(path: &str, code: &str) -> Vec<String> {
     let is_packed = |at: &usize| {
         let value = after_tuple(&code[at + "let ".len()..]).and_then(|rest| rest.strip_prefix('='));
-        value.and_then(|value| after_tuple(value.trim_start())).is_some_and(|rest| rest.starts_with(';'))
+        let Some(value) = value.map(str::trim_start) else { return false };
+        value.starts_with("Default::default();") || after_tuple(value).is_some_and(|rest| rest.starts_with(';'))
     };
     let packed = code.match_indices("let (").map(|(at, _)| at).filter(is_packed);
     packed.map(|at| format!("{path}:{}: bind one name per `let`", code[..at].matches('\n').count() + 1)).collect()
@@ -548,4 +550,5 @@ fn pages_that_name_missing_tests_are_found() {
 fn packed_statements_are_found() {
     let code = "let (a, b) = pair();\nlet (c, d) =\n    (f(a), b);\nlet (e, f) = (0..9).partition(g);\nlet (Some(h), i) = (c, d) else {};";
     assert_eq!(check_packing("a.rs", code), ["a.rs:2: bind one name per `let`"]);
+    assert_eq!(check_packing("a.rs", "let (a, b) = Default::default();"), ["a.rs:1: bind one name per `let`"]);
 }

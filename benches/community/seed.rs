@@ -140,9 +140,19 @@ impl Seeder {
         let epoch = store.take_epoch(&WriterMark { process: "seeder".parse()?, pid: 1, version: 1 })?.epoch;
         let origin = Origin { host: identity()?.host, incarnation: 1 };
         let started = Instant::now();
-        let (users, posts, writes, entries, uncommitted, notes) = Default::default();
-        let seeder =
-            Self { store, epoch, origin, accounts, users, posts, writes, entries, uncommitted, notes, started };
+        let seeder = Self {
+            store,
+            epoch,
+            origin,
+            accounts,
+            users: Default::default(),
+            posts: Default::default(),
+            writes: Default::default(),
+            entries: Default::default(),
+            uncommitted: Default::default(),
+            notes: Default::default(),
+            started,
+        };
         seeder.commit(vec![Write::RaiseVersion(version)])?;
         Ok(seeder)
     }

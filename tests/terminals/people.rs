@@ -66,8 +66,15 @@ impl<'a> People<'a> {
         for (name, _) in PEOPLE {
             tmux.wait(name, "nothing new yet").await;
         }
-        let (seen, recent, old, waits) = Default::default();
-        Self { tmux, draw, seen, recent, old, number: 0, waits }
+        Self {
+            tmux,
+            draw,
+            seen: Default::default(),
+            recent: Default::default(),
+            old: Default::default(),
+            number: 0,
+            waits: Default::default(),
+        }
     }
 
     pub(crate) async fn talk_until(&mut self, end: Instant) {

@@ -73,8 +73,14 @@ fn track<K: Ord>(times: &mut BTreeMap<K, Instant>, keys: impl Iterator<Item = K>
 impl IncidentTracker {
     /// The tracker of a gateway on `host`, for which an alarm must last for `after`.
     pub fn new(host: HostId, after: Duration) -> Self {
-        let (present, absent, events) = Default::default();
-        Self { host, after, latest: Observation::default(), present, absent, events }
+        Self {
+            host,
+            after,
+            latest: Observation::default(),
+            present: Default::default(),
+            absent: Default::default(),
+            events: Default::default(),
+        }
     }
 
     /// Advances the timers.

@@ -231,14 +231,13 @@ impl World {
             let post = NewPost::new(count.to_string().parse().unwrap());
             let value = ScheduledPost { at, post, media: Vec::new(), created: None, failure: None };
             self.request(host, KEY, None, set(key, Value::of(&value))).unwrap();
-            let (entries, published_for, revoked) = Default::default();
             return self.intents.push(Intent {
                 key,
                 earliest: at,
                 is_cancelled: false,
-                entries,
-                published_for,
-                revoked,
+                entries: Default::default(),
+                published_for: Default::default(),
+                revoked: Default::default(),
             });
         };
         let key = self.intents[index].key;

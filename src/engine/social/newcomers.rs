@@ -37,8 +37,14 @@ pub(crate) struct Newcomers<'a> {
 
 impl<'a> Newcomers<'a> {
     pub(crate) fn new(view: View<'a>, now: Wall) -> Self {
-        let (registered, established, endorsed) = Default::default();
-        Self { view, calendar: calendar::load(view.rows), now, registered, established, endorsed }
+        Self {
+            view,
+            calendar: calendar::load(view.rows),
+            now,
+            registered: Default::default(),
+            established: Default::default(),
+            endorsed: Default::default(),
+        }
     }
 
     /// At the host's time or, in a read that has none, at that of its last entry.

@@ -130,8 +130,14 @@ async fn show(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiRes
 }
 
 fn new_rule(domain: String, severity: Severity) -> DomainRule {
-    let (public_comment, private_comment) = Default::default();
-    DomainRule { domain, severity, rejects_media: false, rejects_reports: false, public_comment, private_comment }
+    DomainRule {
+        domain,
+        severity,
+        rejects_media: false,
+        rejects_reports: false,
+        public_comment: Default::default(),
+        private_comment: Default::default(),
+    }
 }
 
 fn set(domain: &str, value: Value) -> Operation {

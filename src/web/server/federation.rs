@@ -211,7 +211,6 @@ mod tests {
     #[test]
     fn the_nearest_rule_applies() {
         let rule = |domain: &str| {
-            let (public_comment, private_comment) = Default::default();
             let domain = domain.to_owned();
             let severity = Severity::Suspend;
             let rule = DomainRule {
@@ -219,8 +218,8 @@ mod tests {
                 severity,
                 rejects_media: false,
                 rejects_reports: false,
-                public_comment,
-                private_comment,
+                public_comment: Default::default(),
+                private_comment: Default::default(),
             };
             (rule.domain.clone(), rule)
         };

@@ -59,19 +59,18 @@ impl World {
             folder
         });
         let dice = Dice::new(seed);
-        let (trace, was_split, had_block, isolated, blocker, blocked_ms) = Default::default();
         let mut world = Self {
             options,
             dice,
-            trace,
+            trace: Default::default(),
             network,
             hosts,
-            was_split,
-            had_block,
+            was_split: Default::default(),
+            had_block: Default::default(),
             pinned: None,
-            isolated,
-            blocker,
-            blocked_ms,
+            isolated: Default::default(),
+            blocker: Default::default(),
+            blocked_ms: Default::default(),
             clock,
             _folders,
         };

@@ -125,11 +125,20 @@ fn origin(server: usize) -> String {
 
 impl World {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
-        let (sides, written, missing) = Default::default();
         let random = ChaCha8Rng::seed_from_u64(seed);
         let health = [Health::Up; SERVERS];
-        let mut world =
-            Self { random, mutant, now: DAY, writes: 0, sides, health, written, missing, crashes: 0, merging_until: 0 };
+        let mut world = Self {
+            random,
+            mutant,
+            now: DAY,
+            writes: 0,
+            sides: Default::default(),
+            health,
+            written: Default::default(),
+            missing: Default::default(),
+            crashes: 0,
+            merging_until: 0,
+        };
         world.sides.push(world.take_over(Store::default()));
         world
     }

@@ -73,7 +73,6 @@ pub struct Viewer<'a> {
 
 impl<'a> Viewer<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
-        let (blocked_by, has_restricted, follows, marks) = Default::default();
         Self {
             view,
             user,
@@ -81,11 +80,11 @@ impl<'a> Viewer<'a> {
             preferences: Preferences::new(view, user),
             is_moderating: false,
             admitted: OnceCell::new(),
-            blocked_by,
-            has_restricted,
-            follows,
+            blocked_by: Default::default(),
+            has_restricted: Default::default(),
+            follows: Default::default(),
             trees: RefCell::default(),
-            marks,
+            marks: Default::default(),
             has_written_in: RefCell::default(),
             held_waves: OnceCell::new(),
         }

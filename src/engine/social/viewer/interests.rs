@@ -22,11 +22,29 @@ use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
+use gaggle_protocol::model::cluster::calendar::Calendar;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 use gaggle_protocol::unknown_variant;
+
+/// The period before a boost in which the same post makes it a repeat.
+struct BoostWindow {
+    calendar: Calendar,
+    boosted: Timestamp,
+}
+
+impl BoostWindow {
+    fn reaches_back_to(&self, at: Hlc) -> bool {
+        let apart = self.calendar.date(self.boosted.hlc).0.saturating_sub(self.calendar.date(at).0);
+        apart < micros(limits::BOOST_APART)
+    }
+
+    fn contains(&self, at: Timestamp) -> bool {
+        at < self.boosted && self.reaches_back_to(at.hlc)
+    }
+}
 
 /// The mutes and follows of one user. Each is looked up when a post needs it, because there may be thousands.
 pub(crate) struct Interests<'a> {
@@ -46,8 +64,15 @@ pub(crate) struct Interests<'a> {
 impl<'a> Interests<'a> {
     pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
         let hidden = blocks::has_any(view, user).then(RefCell::default);
-        let (follows, has_silenced, followees) = Default::default();
-        Self { view, user, hidden, follows, has_silenced, followees, has_history: false }
+        Self {
+            view,
+            user,
+            hidden,
+            follows: Default::default(),
+            has_silenced: Default::default(),
+            followees: Default::default(),
+            has_history: false,
+        }
     }
 
     /// The same for a home timeline that includes earlier posts.
@@ -156,48 +181,57 @@ impl<'a> Interests<'a> {
 
     /// Whether the home timeline has the post, or an earlier boost of it, shortly before this boost.
     fn is_repeat(&self, by: UserId, boost: &Rendered) -> bool {
+        let window = BoostWindow { calendar: calendar::load(self.view.rows), boosted: boost.timestamp() };
+        (self.has_shown_original(boost, &window) && self.wants_reply(boost.details()))
+            || self.has_shown_other_boost(by, boost, &window)
+    }
+
+    /// Whether the boosted post itself was in the timeline shortly before.
+    fn has_shown_original(&self, boost: &Rendered, window: &BoostWindow) -> bool {
         let rows = self.view.rows;
-        let boosted = boost.timestamp();
-        let calendar = calendar::load(rows);
-        let is_within =
-            |at: Hlc| calendar.date(boosted.hlc).0.saturating_sub(calendar.date(at).0) < micros(limits::BOOST_APART);
-        let is_near = |at: Timestamp| at < boosted && is_within(at.hlc);
         let id = boost.post_id();
-        let created = self.is_own_or_followed(id.author).then(|| posts::find(rows, &id)).flatten().map(|(at, _)| at);
-        // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
-        let is_imported_with_it = || {
-            self.is_own_or_followed(id.author)
-                && self
-                    .view
-                    .registration(id.author)
-                    .is_some_and(|(at, row)| is_near(at) && !row.is_remote() && !backdated::contains(rows, at))
-                && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
-        };
-        let original = || build!(PostDetails { boosted_by: None, ..boost.details().clone() });
-        let is_recent =
-            created.is_some_and(|at| is_near(at) && self.includes(id.author, at, &original())) || is_imported_with_it();
-        if is_recent && self.wants_reply(boost.details()) {
+        if !self.is_own_or_followed(id.author) {
+            return false;
+        }
+
+        if let Some((at, _)) = posts::find(rows, &id)
+            && window.contains(at)
+            && self.includes(id.author, at, &build!(PostDetails { boosted_by: None, ..boost.details().clone() }))
+        {
             return true;
         }
-        let key = RecordKey::Post(id);
+
+        // Before cluster version 9, an import gave its own time to boosts and registrations, but not to posts.
+        let Some((at, row)) = self.view.registration(id.author) else { return false };
+        let is_imported_with_boost = window.contains(at) && !row.is_remote() && !backdated::contains(rows, at);
+        is_imported_with_boost && self.view.post(&id).is_some_and(|post| post.is_imported(rows))
+    }
+
+    /// Whether the boost of an account other than `by` has put the post into the timeline shortly before.
+    fn has_shown_other_boost(&self, by: UserId, boost: &Rendered, window: &BoostWindow) -> bool {
+        let rows = self.view.rows;
+        let key = RecordKey::Post(boost.post_id());
         let has_shown_it = |other: UserId| {
-            let is_shown = |(at, _)| {
-                is_near(at) && self.includes(other, at, boost.details()) && !moderation::is_suspended(rows, other)
-            };
             other != by
                 && self.is_own_or_followed(other)
                 && records::is_on(rows, other, Collection::Boost, &key)
-                && self.view.turned_on(other, Collection::Boost, &key).is_some_and(is_shown)
+                && self.view.turned_on(other, Collection::Boost, &key).is_some_and(|(at, _)| {
+                    window.contains(at)
+                        && self.includes(other, at, boost.details())
+                        && !moderation::is_suspended(rows, other)
+                })
         };
-        let followed = || {
+
+        let followed = std::iter::once_with(|| {
             Ids::owners_of(rows, Collection::Boost, &key)
                 .joined(Ids::keys_of(rows, self.user, Collection::Follow), None)
-        };
-        let mut followed = std::iter::once(self.user).chain(std::iter::once_with(followed).flatten());
+        });
+        let mut followed = std::iter::once(self.user).chain(followed.flatten());
         let Some(derived) = Derived::open(rows) else { return followed.any(has_shown_it) };
-        let recent = derived.newest(Index::Owners(Collection::Boost, &key), Some(boosted.hlc));
+
         // Such a boost is in both lists, so the search ends with the shorter one.
-        let mut pairs = recent.take_while(|(at, _)| is_within(*at)).zip(followed);
+        let recent = derived.newest(Index::Owners(Collection::Boost, &key), Some(window.boosted.hlc));
+        let mut pairs = recent.take_while(|(at, _)| window.reaches_back_to(*at)).zip(followed);
         pairs.any(|((_, one), other)| has_shown_it(one) || has_shown_it(other))
     }
 }

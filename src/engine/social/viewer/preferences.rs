@@ -48,8 +48,16 @@ pub struct Preferences<'a> {
 
 impl<'a> Preferences<'a> {
     pub(super) fn new(view: View<'a>, user: UserId) -> Self {
-        let (is_used, exclusive, filters, languages, has_muted_threads, muted) = Default::default();
-        Self { view, user, is_used, exclusive, filters, languages, has_muted_threads, muted }
+        Self {
+            view,
+            user,
+            is_used: Default::default(),
+            exclusive: Default::default(),
+            filters: Default::default(),
+            languages: Default::default(),
+            has_muted_threads: Default::default(),
+            muted: Default::default(),
+        }
     }
 
     /// Whether the account has ever written to a collection that changes its timelines or notifications.

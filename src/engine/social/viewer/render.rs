@@ -126,14 +126,13 @@ pub(crate) struct Renderer<'a> {
 
 impl<'a> Renderer<'a> {
     pub(crate) fn new(view: View<'a>) -> Self {
-        let (names, counts, polls) = Default::default();
         Self {
             view,
             hidden: Hidden::new(view.rows),
             counter: Counter::new(view.rows),
-            names,
-            counts,
-            polls,
+            names: Default::default(),
+            counts: Default::default(),
+            polls: Default::default(),
             has_quotes: None,
         }
     }

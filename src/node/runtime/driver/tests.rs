@@ -244,8 +244,12 @@ async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
     rig.driver.perform(Output::ReadLog { read: ReadId(2), after: Vec::new(), bytes_max: 100 });
     rig.driver.perform(Output::ReadStoreState { asker: "W1".parse().unwrap() });
     // Streams that resume take no thread from the queries.
-    let (from, high_watermark) = Default::default();
-    rig.driver.perform(Output::ReadStreams { read: ReadId(3), from, high_watermark, streams: Vec::new() });
+    rig.driver.perform(Output::ReadStreams {
+        read: ReadId(3),
+        from: Default::default(),
+        high_watermark: Default::default(),
+        streams: Vec::new(),
+    });
     let probe = Query { user: UserId::of(&KEY), question: Question::WhoAmI };
     let request = QueryRequest::of_v1(probe, VersionVector::new(), Default::default());
     rig.driver.perform(Output::Evaluate { client: ClientId(2), number: 0, request, length: Length::Short });

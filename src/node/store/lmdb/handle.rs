@@ -82,19 +82,18 @@ impl LmdbStore {
         let cleared_at = AtomicU64::new(0);
         let limit = options.map as u64;
         let reads = Default::default();
-        let (recent, damage, is_unusable) = Default::default();
         Self {
             pager: Pager::new(env.clone(), options.cached_bytes),
             env,
             dbs,
             journal,
             history,
-            recent,
+            recent: Default::default(),
             options,
             files,
             failed,
-            damage,
-            is_unusable,
+            damage: Default::default(),
+            is_unusable: Default::default(),
             cleared_at,
             last_growth: AtomicU64::new(0),
             limit,

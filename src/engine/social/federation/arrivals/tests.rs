@@ -76,8 +76,15 @@ impl World {
         let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
         hosts.push(first);
         let random = ChaCha8Rng::seed_from_u64(seed);
-        let (sides, arrivals, expected) = Default::default();
-        Self { random, mutant, hosts, sides, poll, arrivals, expected }
+        Self {
+            random,
+            mutant,
+            hosts,
+            sides: Default::default(),
+            poll,
+            arrivals: Default::default(),
+            expected: Default::default(),
+        }
     }
 
     fn roll(&mut self, below: u64) -> u64 {
