@@ -86,7 +86,9 @@ fn broken_links(page: &Path, markdown: &str) -> Vec<String> {
 #[test]
 fn links_and_anchors_resolve() {
     let mut all = files(&path("docs"), "md");
-    all.extend(["README.md", "CONTRIBUTING.md", "FEDERATION.md", "SECURITY.md", "certs/README.md"].map(path));
+    all.extend(
+        ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "FEDERATION.md", "SECURITY.md", "certs/README.md"].map(path),
+    );
     let broken = all.iter().map(|page| (page, broken_links(page, &read(page))));
     let broken: Vec<_> = broken.filter(|(_, links)| !links.is_empty()).collect();
     assert!(broken.is_empty(), "{broken:#?}");
