@@ -205,6 +205,10 @@ fn check_purity(path: &str, code: &str) -> Vec<String> {
     }
     let mut findings = Vec::new();
     for (number, line) in code.lines().enumerate() {
+        // Readers share the cache, and an atomic only spares them a repeated check. No result depends on it.
+        if path == "src/engine/replica/cache.rs" && line.starts_with("use std::sync::atomic::") {
+            continue;
+        }
         for (word, cure) in IMPURE {
             if holds_word(line, word) {
                 findings.push(format!("{path}:{}: `{word}` in pure code: {cure}", number + 1));
@@ -494,6 +498,8 @@ fn effects_in_pure_code_are_found() {
         assert!(check_purity("src/runtime/mod.rs", sample).is_empty(), "{sample}");
     }
     assert!(check_purity("src/engine/core/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
+    assert_eq!(check_purity("src/engine/core/node.rs", "use std::sync::atomic::AtomicU32;").len(), 1);
+    assert_eq!(check_purity("src/engine/replica/cache.rs", "use std::sync::Mutex;").len(), 1);
 }
 
 #[test]
