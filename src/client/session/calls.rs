@@ -9,6 +9,9 @@
 //!
 //! Every call has one deadline and completes once. A write keeps its request id, so hosts recognise a retry (P2). If a
 //! write times out after an attempt that may have been stored, its error is `OutcomeUnknown`.
+//!
+//! An *act* is a write that a gateway makes for an app. Its *terms* say when the user acted, and whether it was sent
+//! before. Apps remember a post's id, and a second entry could change that, so a host must know a resend as one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -382,6 +385,8 @@ impl Calls {
     }
 
     /// Makes the calls at the previous server wait for the next. A late result counts until that connection is closed.
+    ///
+    /// The session leaves a server that is silent or no longer serves, once a [candidate](super::server) has responded.
     pub(super) fn on_server_left(&mut self, id: ConnId) {
         let of_server = |call: &&mut Call| call.state == CallState::Sent(id) && call.route == Route::Server;
         self.all.values_mut().filter(of_server).for_each(Call::take_back);

@@ -18,6 +18,9 @@
 //! shares the store, finds the request there, and acknowledges the existing entry once that has its copies. A host that
 //! has not received the entry creates a second one, and the [merge](crate::replica::merge) gives both one effect.
 //!
+//! The primary itself remembers no request ids. Admission (`dispatch::admission`) looks each one up in the store, within
+//! the commit that would create its entry.
+//!
 //! # Invariants
 //!
 //! - No write is acknowledged or visible before the store has persisted it (guarantee P1).
@@ -447,7 +450,7 @@ impl Primary {
     }
 
     /// Stops waiting for copies of the entries in `held`: marks the hosts that lack them as late, and acknowledges the
-    /// writes.
+    /// writes. So a lone host stays writable. Each acknowledgement says how many copies exist, which may be only one.
     fn on_copies_missed(&mut self, held: &VersionVector, out: &mut Outputs) {
         for (origin, seq) in held.iter() {
             let newest = EntryId { origin, seq };

@@ -8,7 +8,9 @@
 //!
 //! The epoch is a fencing token. The winner increments it in the store, which from then on rejects the previous
 //! primary's commits. That needs the store's write lock, which has no timeout. So `TakingEpoch` kills the siblings that
-//! may hold it: stopped ones almost at once, and the previous primary after `LOCK_HOLDER_TIMEOUT`.
+//! may hold it: stopped ones almost at once, and the previous primary after `LOCK_HOLDER_TIMEOUT`. The kernel then
+//! frees the lock, and the unfinished commit has no effect. [`take_epoch`](crate::replica::meta::take_epoch) is the
+//! store's part.
 //!
 //! # Settling the incarnation
 //!
@@ -17,7 +19,7 @@
 //! if all of them respond in time and none holds more. Otherwise it starts a new *incarnation*: a log under another
 //! origin (see [`origins`]). So does a host with an empty disk or a restored backup, and one that finds another host in
 //! its timestamp lane (`Origin::lane`). Later primaries learn from their siblings that the incarnation is settled, so
-//! an ordinary failover waits for no other host.
+//! an ordinary failover waits for no other host. To follow one, skip the comparison and the rollback check.
 //!
 //! # Invariants
 //!

@@ -7,6 +7,9 @@
 //! Set union and minimum are commutative, associative and idempotent, which makes a request's row a state-based CRDT
 //! (Shapiro et al. 2011). Hosts can therefore merge in any order, and any number of times, without coordination (P5).
 //! An entry is first turned into such a row, so replication, snapshots and repairs all use the same function.
+//!
+//! For example, two hosts may each have logged one post. After the [union](RequestRow::union), both show it once, with
+//! the earlier timestamp. Until then, readers of the two hosts may see different ones.
 
 use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;

@@ -189,6 +189,8 @@ impl ReplicationSender {
     }
 
     /// Handles a receiver's message. Returns its host and vector if the local primary should learn of them.
+    ///
+    /// A receiver reports only what it has synced. The relay passes that on, and the primary counts it as a copy.
     pub(crate) fn handle_message(
         &mut self,
         now: Instant,
