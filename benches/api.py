@@ -68,7 +68,8 @@ class Site:
     def wrk(self, workload: str, seconds: int) -> tuple[int, float]:
         """Returns the number of responses, and their rate."""
         tokens = ", ".join(f'"Bearer {token}"' for token in self.tokens)
-        lua = WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), text=POST.replace(" ", "+"), request=REQUESTS[workload])
+        text = POST.replace(" ", "+")
+        lua = WRK_SCRIPT.format(tokens=tokens, run=time.time_ns(), text=text, request=REQUESTS[workload])
         return self.run_script(lua, seconds)
 
     def run_script(self, lua: str, seconds: int) -> tuple[int, float]:
