@@ -161,7 +161,7 @@ async fn a_redraft_starts_with_every_setting_of_its_post() {
         ann.click("dialog [data-action=send]");
 
         let visitor = App::at(vec![gateway.to_owned()], "");
-        let newest = || visitor.get(&format!("/api/v1/accounts/{}/statuses", text(&first["account"]["id"])))[0].take();
+        let newest = || visitor.get(&format!("/api/v1/accounts/{}/statuses", text(&first["account"]["id"])))[0].clone();
         crate::federation::until(true, || newest()["id"].is_string() && newest()["id"] != first["id"]);
         let settings = |status: &Value| {
             let time = |value: &Value| text(value).parse::<jiff::Timestamp>().unwrap().as_second();
