@@ -156,6 +156,8 @@ async fn users_edit_profiles_mute_block_and_manage_devices() {
     assert_eq!((&profile["posts"], &profile["joined_by"]), (&json!(0), &json!(1)));
     assert_eq!(fields(&lines(&cluster, "bob", &["search", "@AN"]).await, ["name", "joined"]), [json!(["ann", 0])]);
     assert_eq!(lines(&cluster, "ann", &about).await[0]["about"], "I like geese", "the same again is no failure");
+    let longest = "x".repeat(5_000);
+    assert_eq!(lines(&cluster, "bob", &["profile", "--about", &longest]).await[0]["about"], longest);
 
     lines(&cluster, "ann", &["join", "#geese"]).await;
     lines(&cluster, "bob", &["post", "Look: #Geese"]).await;
@@ -239,7 +241,7 @@ async fn repeated_and_mistyped_commands_change_nothing() {
     for _ in 0..2 {
         assert_eq!(id_of(&cluster, "ann", &["delete", &one, "--id", "once"]).await, one);
     }
-    let long = "x".repeat(1_001);
+    let long = "x".repeat(5_001);
     for refused in [
         &["post", "--jsno"][..],
         &["post", "-j"],

@@ -29,10 +29,10 @@ use gaggle_federation::html;
 pub(crate) struct ShowProfile {
     /// A user name or a name@domain; default: your own
     name: Option<String>,
-    /// Set your display name (up to 50 characters; '' clears it)
+    /// Set your display name (up to 100 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     display_name: Option<String>,
-    /// Set your bio (up to 1,000 characters; '' clears it)
+    /// Set your bio (up to 5,000 characters; '' clears it)
     #[arg(long, value_name = "TEXT", conflicts_with = "name")]
     about: Option<String>,
     /// Set your avatar to this picture ('' removes it)
@@ -72,7 +72,7 @@ impl UserCommand for ShowProfile {
                 let value = if text.trim().is_empty() {
                     Value::Off
                 } else {
-                    Value::Text(text_within(&text, TextLimit::of_site(None))?)
+                    Value::Text(text_within(&text, TextLimit::of_site(Some(limits::WIDE_ABOUT_CHARS_MAX)))?)
                 };
                 ops.push(Operation::set_own(setting, value));
             }
