@@ -23,7 +23,13 @@ use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::wire::client::{ActTerms, Attempt};
 
 /// A host that still counts as up after this time has reported what it held before.
-pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(1);
+const REPORT_WAIT: Duration = Duration::from_secs(1);
+/// A host with nothing new has repeated its record after this time: a report's interval, a quiet heartbeat and a margin.
+const RECORD_WAIT: Duration = Duration::from_millis(1_750);
+
+const _: () =
+    assert!(RECORD_WAIT.as_millis() > limits::REPORT_INTERVAL.as_millis() + limits::QUIET_HEARTBEAT.as_millis());
+const _: () = assert!(RECORD_WAIT.as_millis() < limits::LATE_ACT_WAIT.as_millis());
 
 /// How a request relates to its user's other acts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +78,12 @@ impl Attempts {
             (Timing::Prompt, false) => age.min(REPORT_WAIT),
             (Timing::Late, false) => (age * 4).min(limits::ABANDONED_ACT_WAIT),
         }
+    }
+
+    /// How much of that time it waits in any case, to hear from the other hosts. A write is backdated unless its primary
+    /// has a new record from each. A waiting app could miss a backdated write, so its request waits longer.
+    pub(crate) fn report_wait(is_waiting: bool) -> Duration {
+        if is_waiting { RECORD_WAIT } else { REPORT_WAIT }
     }
 
     /// The terms of the next attempt of a request of this age.

@@ -3,7 +3,7 @@
 use tokio::time::{Instant, timeout};
 
 use crate::act::AppRequest;
-use crate::act_attempts::REPORT_WAIT;
+use crate::act_attempts::Attempts;
 use crate::barrier::Barrier;
 use crate::error::ClientError;
 use crate::handle::Client;
@@ -23,7 +23,8 @@ impl Client {
         let is_waiting = || act.sender.is_waiting();
         let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
         if !wait.is_zero() {
-            let barrier = Barrier::HERE.after(REPORT_WAIT).for_request_of(act.acted_at.elapsed());
+            let delay = Attempts::report_wait(is_waiting());
+            let barrier = Barrier::HERE.after(delay).for_request_of(act.acted_at.elapsed());
             // If a host is missing, the merge decides in the same way, but the app is not told of the conflict.
             let _ = timeout(wait, Box::pin(self.wait_at(barrier))).await;
         }

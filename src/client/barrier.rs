@@ -20,8 +20,6 @@ use gaggle_protocol::wire::v1::read::Question;
 const WAIT_MAX: Duration = Duration::from_secs(5);
 /// A host that has sent no report for so long is not in a failover or a short outage.
 const LONG_SILENCE: Duration = Duration::from_secs(10);
-/// An idle host repeats its report within 1.5 seconds. One whose clock is slow never seems to, so the wait has this limit.
-const FRESH_REPORT_WAIT: Duration = Duration::from_secs(2);
 /// The pause between two checks.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -97,12 +95,6 @@ impl Barrier {
         host.is_some_and(|(is_up, reported)| (is_up || self.age.is_some()) && reported.0 >= since)
     }
 
-    /// Whether to wait longer for a running host whose last report may precede the barrier's start. The primary backdates a
-    /// late request unless it has heard from every host since, and a host with nothing new says so only with its report.
-    fn awaits_report(&self, reported: Wall, start: Wall, waited: Duration) -> bool {
-        self.age.is_some() && reported < start && waited < FRESH_REPORT_WAIT
-    }
-
     /// Compares the target with the goals. `seen` is the session's vector.
     fn judge(&self, goals: &BTreeMap<HostId, HostStatus>, hosts: &[HostStatus], seen: &VersionVector) -> Reached {
         let mut reached = Reached::default();
@@ -130,7 +122,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn wait_at(&self, barrier: Barrier) -> Result<Reached, ClientError> {
         let process = self.as_itself();
-        let started = Instant::now();
+        let deadline = Instant::now() + WAIT_MAX;
         let mut goals = BTreeMap::new();
         let mut hosts = process.status().await?.hosts;
         if let [only] = &hosts[..] {
@@ -154,10 +146,8 @@ impl Client {
             }
             let reached = barrier.judge(&goals, &hosts, &self.token().vector);
             let is_awaited = |host: &HostStatus| reached.absent.contains(&host.name) && is_expected(host);
-            let mut reports = hosts.iter().filter(|host| host.up).filter_map(|host| host.report.as_ref());
-            let is_stale = reports.any(|report| barrier.awaits_report(report.at.wall(), now, started.elapsed()));
-            let is_over = reached.ahead.is_empty() && !hosts.iter().any(is_awaited) && !is_stale;
-            if is_over || (barrier.age.is_none() && started.elapsed() >= WAIT_MAX) {
+            let is_over = reached.ahead.is_empty() && !hosts.iter().any(is_awaited);
+            if is_over || (barrier.age.is_none() && Instant::now() >= deadline) {
                 return Ok(reached);
             }
             sleep(PAUSE).await;
@@ -189,16 +179,6 @@ mod tests {
         assert!(!expects(Barrier::HERE, false, 1));
         let late = Barrier::HERE.for_request_of(Duration::from_secs(60));
         assert_eq!([1, 69, 71].map(|seconds| expects(late, false, seconds)), [true, true, false]);
-    }
-
-    #[test]
-    fn a_late_request_waits_a_little_for_reports_from_after_its_start() {
-        let late = Barrier::HERE.for_request_of(Duration::from_secs(3));
-        let awaits = |barrier: Barrier, reported, waited_ms| {
-            barrier.awaits_report(Wall(reported), Wall(10), Duration::from_millis(waited_ms))
-        };
-        assert_eq!([awaits(late, 9, 1_999), awaits(late, 9, 2_000), awaits(late, 10, 0)], [true, false, false]);
-        assert!(!awaits(Barrier::HERE, 9, 0));
     }
 
     #[test]
