@@ -82,8 +82,8 @@ impl Attempts {
 
     /// How much of that time it waits in any case, to hear from the other hosts. A write is backdated unless its primary
     /// has a new record from each. A waiting app could miss a backdated write, so its request waits longer.
-    pub(crate) fn report_wait(is_waiting: bool) -> Duration {
-        if is_waiting { RECORD_WAIT } else { REPORT_WAIT }
+    pub(crate) fn report_wait(is_waiting: impl FnOnce() -> bool) -> Duration {
+        if is_waiting() { RECORD_WAIT } else { REPORT_WAIT }
     }
 
     /// The terms of the next attempt of a request of this age.

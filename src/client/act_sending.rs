@@ -23,7 +23,7 @@ impl Client {
         let is_waiting = || act.sender.is_waiting();
         let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
         if !wait.is_zero() {
-            let delay = Attempts::report_wait(is_waiting());
+            let delay = Attempts::report_wait(is_waiting);
             let barrier = Barrier::HERE.after(delay).for_request_of(act.acted_at.elapsed());
             // If a host is missing, the merge decides in the same way, but the app is not told of the conflict.
             let _ = timeout(wait, Box::pin(self.wait_at(barrier))).await;
