@@ -1,4 +1,4 @@
-//! Sends an app's write as its [`Attempts`](crate::Attempts) decide, and waits for the host to catch up where they ask for that.
+//! Sends an app's write as its [`Attempts`] decide, and waits for the host to catch up where they ask for that.
 
 use tokio::time::{Instant, timeout};
 
