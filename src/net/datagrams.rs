@@ -10,6 +10,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
+use memmap2::MmapMut;
 use quinn::udp::{BATCH_SIZE, RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::sync::Notify;
@@ -32,8 +33,9 @@ pub(super) struct SingleDatagrams {
 
 /// What one read of the socket has returned.
 struct Batch {
-    /// One slot of equal size for each element of `metas`.
-    bytes: Box<[u8]>,
+    /// One slot of equal size for each element of `metas`. An idle process touches few pages of these 3 MiB. They are
+    /// mapped, because the allocator would write zeros to all of them whenever it reuses memory.
+    bytes: MmapMut,
     metas: [RecvMeta; BATCH_SIZE],
     /// The slots that are filled.
     filled: usize,
@@ -55,7 +57,8 @@ impl Batch {
     }
 
     fn poll_fill(&mut self, socket: &dyn AsyncUdpSocket, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let mut slots = self.bytes.chunks_mut(self.slot_bytes());
+        let slot_bytes = self.slot_bytes();
+        let mut slots = self.bytes.chunks_mut(slot_bytes);
         let mut slots: [_; BATCH_SIZE] = std::array::from_fn(|_| IoSliceMut::new(slots.next().unwrap_or_default()));
         self.filled = ready!(socket.poll_recv(cx, &mut slots, &mut self.metas))?;
         self.next = (0, 0);
@@ -80,10 +83,14 @@ impl Batch {
 
 impl SingleDatagrams {
     /// Wraps a socket. `arrived` is notified as data arrives, so that an idle process needs no timer to check its memory.
-    pub(super) fn new(socket: Arc<dyn AsyncUdpSocket>, arrived: Arc<Notify>, pulses: Arc<PulseReaders>) -> Self {
-        let bytes = vec![0; DATAGRAM_BYTES_MAX * socket.max_receive_segments() * BATCH_SIZE].into();
+    pub(super) fn new(
+        socket: Arc<dyn AsyncUdpSocket>,
+        arrived: Arc<Notify>,
+        pulses: Arc<PulseReaders>,
+    ) -> io::Result<Self> {
+        let bytes = MmapMut::map_anon(DATAGRAM_BYTES_MAX * socket.max_receive_segments() * BATCH_SIZE)?;
         let batch = Batch { bytes, metas: [RecvMeta::default(); BATCH_SIZE], filled: 0, next: (0, 0), unreported: 0 };
-        Self { socket, batch: Mutex::new(batch), arrived, pulses }
+        Ok(Self { socket, batch: Mutex::new(batch), arrived, pulses })
     }
 
     /// Moves the next QUIC datagram into `buffer`, and delivers the pulses before it.
@@ -154,7 +161,8 @@ mod tests {
             meta.len = len;
             meta.stride = stride;
         }
-        let bytes = (0..SLOT * BATCH_SIZE).map(|at| u8::try_from(at / 1_000).unwrap()).collect();
+        let mut bytes = MmapMut::map_anon(SLOT * BATCH_SIZE).unwrap();
+        (0..).zip(bytes.chunks_mut(1_000)).for_each(|(number, chunk)| chunk.fill(number));
         let mut batch = Batch { bytes, metas, filled: 4, next: (0, 0), unreported: 0 };
         let mut buffer = [0; SLOT];
         let popped = std::iter::from_fn(|| batch.pop(&mut buffer).map(|meta| (meta.len, meta.stride, buffer[0])));

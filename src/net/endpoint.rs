@@ -110,8 +110,9 @@ impl NodeEndpoint {
         let server = server_config(&identity).map_err(|error| BindError::Tls(error.to_string()))?;
         let arrived = Arc::new(Notify::new());
         let pulses = Arc::new(PulseReaders::default());
-        let wrapped = Arc::new(SingleDatagrams::new(Arc::clone(&socket), Arc::clone(&arrived), Arc::clone(&pulses)));
-        let endpoint = socket::endpoint(wrapped, endpoint_config(&identity), Some(server.clone()))?;
+        let wrapped = SingleDatagrams::new(Arc::clone(&socket), Arc::clone(&arrived), Arc::clone(&pulses))
+            .map_err(|source| socket::refusal(&*socket, source))?;
+        let endpoint = socket::endpoint(Arc::new(wrapped), endpoint_config(&identity), Some(server.clone()))?;
         let (sender, accepted) = mpsc::channel(ACCEPTED_WAITING_MAX);
         let expected = Arc::new(OnceLock::new());
         let accepting = accept_all(endpoint.clone(), server, arrived, sender, Arc::clone(&expected));

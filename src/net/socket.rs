@@ -77,12 +77,17 @@ pub(crate) fn endpoint(
     config: EndpointConfig,
     server: Option<ServerConfig>,
 ) -> Result<Endpoint, BindError> {
-    let addr = socket.local_addr().unwrap_or(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
     // Only clients give priority to receiving. On a server, that would let a flood of packets delay heartbeats.
     let runtime: Arc<dyn Runtime> =
         if server.is_some() { Arc::new(TokioRuntime) } else { Arc::new(ReceiveFirst::default()) };
-    Endpoint::new_with_abstract_socket(config, server, socket, runtime)
-        .map_err(|source| BindError::Refused { addr, source })
+    Endpoint::new_with_abstract_socket(config, server, Arc::clone(&socket), runtime)
+        .map_err(|source| refusal(&*socket, source))
+}
+
+/// The error for an open socket on which no endpoint can be set up.
+pub(crate) fn refusal(socket: &dyn AsyncUdpSocket, source: io::Error) -> BindError {
+    let addr = socket.local_addr().unwrap_or(SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+    BindError::Refused { addr, source }
 }
 
 fn open(addr: SocketAddr) -> io::Result<UdpSocket> {
