@@ -45,6 +45,7 @@ pub struct AppRequest {
     /// The date of a write that was acknowledged before `acted_at`. A fast clock on any host can put it in the future.
     pub(crate) previous: Wall,
     timing: Timing,
+    is_timeline_item: bool,
     /// The writes of the requests that it has waited for.
     pub(crate) follows: Option<Predecessors>,
     key: Option<Key>,
@@ -73,6 +74,7 @@ impl AppRequest {
             read_at: Instant::now(),
             previous: Wall(0),
             timing,
+            is_timeline_item: false,
             follows,
             key: None,
             has_written: AtomicBool::new(false),
@@ -83,6 +85,12 @@ impl AppRequest {
     #[must_use]
     pub fn not_before(self, effect_from: Instant) -> Self {
         Self { effect_from, ..self }
+    }
+
+    /// The same act, which timelines list at its timestamp, as they do a boost.
+    #[must_use]
+    pub fn of_timeline_item(self) -> Self {
+        Self { is_timeline_item: true, ..self }
     }
 
     /// The same act, which follows its user's write with this date, whatever the clocks say.
@@ -172,8 +180,13 @@ impl AppRequest {
 
     /// The state of its next write before the first attempt.
     pub(crate) fn attempts(&self) -> Attempts {
-        let has_written = self.has_written.load(Ordering::Relaxed);
-        if has_written { Attempts::of_further_write(self.timing) } else { Attempts::new(self.timing) }
+        if self.has_written.load(Ordering::Relaxed) {
+            Attempts::of_further_write(self.timing)
+        } else if self.is_timeline_item {
+            Attempts::of_timeline_item(self.timing)
+        } else {
+            Attempts::new(self.timing)
+        }
     }
 
     pub(crate) fn on_written(&self, write: &Accepted) {

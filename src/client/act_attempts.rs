@@ -53,6 +53,8 @@ pub struct Attempts {
     is_conditional: bool,
     /// How far the next attempt may be displaced.
     tolerance: Duration,
+    /// How long a late request whose app still waits may wait for the other hosts, however young it is.
+    late_wait_min: Duration,
 }
 
 impl Attempts {
@@ -60,7 +62,14 @@ impl Attempts {
     pub fn new(timing: Timing) -> Self {
         let is_conditional = timing != Timing::Independent;
         let tolerance = limits::ACT_DISPLACEMENT_MAX;
-        Self { timing, first_timing: timing, attempt: Attempt::First, is_conditional, tolerance }
+        let late_wait_min = Duration::ZERO;
+        Self { timing, first_timing: timing, attempt: Attempt::First, is_conditional, tolerance, late_wait_min }
+    }
+
+    /// The same for a write whose timestamp is its place in timelines. Apps that poll by id would miss it if it were
+    /// backdated, so even a young request waits until it can have a record from each host.
+    pub(crate) fn of_timeline_item(timing: Timing) -> Self {
+        Self { late_wait_min: RECORD_WAIT, ..Self::new(timing) }
     }
 
     /// The same for a further write of a request, which must not stop halfway.
@@ -73,7 +82,7 @@ impl Attempts {
     pub fn catch_up_wait(&self, age: Duration, is_waiting: impl FnOnce() -> bool) -> Duration {
         match (self.timing, is_waiting()) {
             (Timing::Independent, _) | (Timing::Prompt, true) => Duration::ZERO,
-            (Timing::Late, true) => age.min(limits::LATE_ACT_WAIT),
+            (Timing::Late, true) => age.clamp(self.late_wait_min, limits::LATE_ACT_WAIT),
             // Its retry may be queued behind it.
             (Timing::Prompt, false) => age.min(REPORT_WAIT),
             (Timing::Late, false) => (age * 4).min(limits::ABANDONED_ACT_WAIT),
@@ -139,6 +148,15 @@ mod tests {
                 "{timing:?} {is_waiting}"
             );
         }
+    }
+
+    #[test]
+    fn only_a_late_timeline_item_waits_longer_than_its_age() {
+        let ages = [SECOND / 2, 2 * SECOND, 60 * SECOND];
+        let waits = |attempts: Attempts| ages.map(|age| attempts.catch_up_wait(age, || true));
+        assert_eq!(waits(Attempts::new(Timing::Late)), [SECOND / 2, 2 * SECOND, limits::LATE_ACT_WAIT]);
+        assert_eq!(waits(Attempts::of_timeline_item(Timing::Late)), [RECORD_WAIT, 2 * SECOND, limits::LATE_ACT_WAIT]);
+        assert_eq!(waits(Attempts::of_timeline_item(Timing::Prompt)), [Duration::ZERO; 3]);
     }
 
     #[test]

@@ -152,8 +152,11 @@ impl Exchange {
             Some(_) => (Timing::Prompt, *arrived),
         };
         let effect_from = if subject.as_ref().is_some_and(|subject| subject.is_follow) { *arrived } else { acted_at };
+        let is_boost = subject.as_ref().is_some_and(|subject| subject.is_boost);
         let act = |follows| {
-            AppRequest::new(Arc::clone(&self.app) as Arc<dyn Sender>, acted_at, timing, follows).not_before(effect_from)
+            let sender = Arc::clone(&self.app) as Arc<dyn Sender>;
+            let act = AppRequest::new(sender, acted_at, timing, follows).not_before(effect_from);
+            if is_boost { act.of_timeline_item() } else { act }
         };
         let Some((ticket, subject)) = self.app.ticket.get().zip(subject.clone()) else { return act(None) };
         if is_abandoned {

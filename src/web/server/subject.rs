@@ -15,6 +15,8 @@ pub(super) struct Subject {
     items: BTreeSet<String>,
     /// Whether it follows an account. Its sender would gain from an earlier date, which could precede a lock.
     pub(super) is_follow: bool,
+    /// Whether it boosts a post. An earlier date would place the boost below what polling apps have seen.
+    pub(super) is_boost: bool,
     /// The parameters of a request that an earlier one [may save](super::exchange::Batch) along with its own.
     pub(super) mergeable: Option<Input>,
 }
@@ -31,8 +33,9 @@ impl Subject {
             ["statuses" | "tags", id, toggle] => format!("{id}/{}", toggle.trim_start_matches("un")),
             _ => segments.iter().copied().find(is_id).map_or_else(|| segments.join("/"), str::to_owned),
         };
-        let mut subject =
-            Self { thing, is_follow: matches!(segments[..], ["accounts", _, "follow"]), ..Self::default() };
+        let is_follow = matches!(segments[..], ["accounts", _, "follow"]);
+        let is_boost = matches!(segments[..], ["statuses", _, "reblog"]);
+        let mut subject = Self { thing, is_follow, is_boost, ..Self::default() };
         let names = item_parameters(&segments);
         if segments == ["markers"] {
             subject.mergeable = Some(Box::pin(Input::peek(parts, body)).await);

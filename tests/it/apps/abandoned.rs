@@ -263,22 +263,25 @@ async fn a_late_boost_at_a_host_that_has_caught_up_is_the_newest_item() {
     let (site, [ann, bob]) = cluster(&ALL, ["ann", "bob"]).await;
     let reader = at(&site, "B", &ann);
     let cy = App::register(vec![site.gateway("B").to_string()], "cy");
-    let boosted = cy.post("boost me");
     act(&reader, &account(&bob, "follow"));
-    converged(&site).await;
-    let mut connection = Connection::kept_alive(LOCAL, &bob).await;
+    // One outage is shorter than the interval of the hosts' records, and one is longer.
+    for outage in [300, 3_000] {
+        let boosted = cy.post(&format!("boost me after {outage} ms"));
+        converged(&site).await;
+        let mut connection = Connection::kept_alive(LOCAL, &bob).await;
 
-    site.running["A"].signal(Signal::STOP);
-    sleep(Duration::from_millis(50)).await;
-    connection.post(&status(&boosted, "/reblog")).await;
-    sleep(Duration::from_secs(3)).await;
-    let top = reader.post("meanwhile");
-    site.running["A"].signal(Signal::CONT);
-    assert_eq!(connection.status().await, 200);
+        site.running["A"].signal(Signal::STOP);
+        sleep(Duration::from_millis(50)).await;
+        connection.post(&status(&boosted, "/reblog")).await;
+        sleep(Duration::from_millis(outage)).await;
+        let top = reader.post(&format!("during {outage} ms"));
+        site.running["A"].signal(Signal::CONT);
+        assert_eq!(connection.status().await, 200);
 
-    converged(&site).await;
-    let newer = reader.get(&format!("/api/v1/timelines/home?min_id={}", text(&top["id"])));
-    assert_eq!(newer[0]["reblog"]["id"], boosted["id"]);
+        converged(&site).await;
+        let newer = reader.get(&format!("/api/v1/timelines/home?min_id={}", text(&top["id"])));
+        assert_eq!(newer[0]["reblog"]["id"], boosted["id"], "after {outage} ms");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
