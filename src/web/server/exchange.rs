@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::act_queue::{Mergeable, Ticket};
 use super::connection::Connection;
 use super::state::Gateway;
-use super::subject::Subject;
+use super::subject::{Action, Subject};
 use super::unknown_tokens;
 use crate::error::ApiResult;
 use crate::response::empty_object;
@@ -151,12 +151,15 @@ impl Exchange {
             Some(_) if *unread > limits::ACT_UNREAD_MAX => (Timing::Late, *arrived),
             Some(_) => (Timing::Prompt, *arrived),
         };
-        let effect_from = if subject.as_ref().is_some_and(|subject| subject.is_follow) { *arrived } else { acted_at };
-        let is_boost = subject.as_ref().is_some_and(|subject| subject.is_boost);
+        let action = subject.as_ref().map_or(Action::Other, |subject| subject.action);
         let act = |follows| {
             let sender = Arc::clone(&self.app) as Arc<dyn Sender>;
-            let act = AppRequest::new(sender, acted_at, timing, follows).not_before(effect_from);
-            if is_boost { act.of_timeline_item() } else { act }
+            let act = AppRequest::new(sender, acted_at, timing, follows);
+            match action {
+                Action::Follow => act.not_before(*arrived),
+                Action::Boost => act.of_timeline_item(),
+                Action::Other => act,
+            }
         };
         let Some((ticket, subject)) = self.app.ticket.get().zip(subject.clone()) else { return act(None) };
         if is_abandoned {

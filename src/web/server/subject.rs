@@ -13,12 +13,20 @@ pub(super) struct Subject {
     pub(super) thing: String,
     /// The items that the request names. If there are none, it may change all of them.
     items: BTreeSet<String>,
-    /// Whether it follows an account. Its sender would gain from an earlier date, which could precede a lock.
-    pub(super) is_follow: bool,
-    /// Whether it boosts a post. An earlier date would place the boost below what polling apps have seen.
-    pub(super) is_boost: bool,
+    pub(super) action: Action,
     /// The parameters of a request that an earlier one [may save](super::exchange::Batch) along with its own.
     pub(super) mergeable: Option<Input>,
+}
+
+/// What a request does, as far as that matters when its write gets an earlier date.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Action {
+    /// Its sender would gain from an earlier date, which could precede a lock.
+    Follow,
+    /// An earlier date would place it below what polling apps have seen.
+    Boost,
+    #[default]
+    Other,
 }
 
 impl Subject {
@@ -33,9 +41,12 @@ impl Subject {
             ["statuses" | "tags", id, toggle] => format!("{id}/{}", toggle.trim_start_matches("un")),
             _ => segments.iter().copied().find(is_id).map_or_else(|| segments.join("/"), str::to_owned),
         };
-        let is_follow = matches!(segments[..], ["accounts", _, "follow"]);
-        let is_boost = matches!(segments[..], ["statuses", _, "reblog"]);
-        let mut subject = Self { thing, is_follow, is_boost, ..Self::default() };
+        let action = match segments[..] {
+            ["accounts", _, "follow"] => Action::Follow,
+            ["statuses", _, "reblog"] => Action::Boost,
+            _ => Action::Other,
+        };
+        let mut subject = Self { thing, action, ..Self::default() };
         let names = item_parameters(&segments);
         if segments == ["markers"] {
             subject.mergeable = Some(Box::pin(Input::peek(parts, body)).await);
