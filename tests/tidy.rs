@@ -16,6 +16,7 @@ const FILE_LINES_MAX: usize = 800;
 const FUNCTION_LINES_MAX: usize = 100;
 /// Where `unsafe` is allowed, each block with its reason.
 const UNSAFE_ALLOWED: &[&str] = &[
+    "src/node/runtime/exec.rs",
     "src/node/runtime/lifeline.rs",
     "src/node/store/lmdb/env.rs",
     "src/node/store/lmdb/pages.rs",

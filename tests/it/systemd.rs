@@ -3,8 +3,10 @@
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixDatagram;
+use std::time::Duration;
 
 use rustix::process::Signal;
+use tokio::time::Instant;
 
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;
@@ -50,4 +52,28 @@ fn systemd_gets_ready_and_watchdog_notifications_across_a_reload() {
     // It is alone, and warns of that if it lives long enough.
     let has_priority = |line: &str| line.starts_with("<6> INFO ") || line.starts_with("<4> WARN ");
     assert!(log.starts_with("<6> INFO up ") && log.lines().all(has_priority), "the journal has the time: {log}");
+}
+
+#[test]
+fn a_reload_during_a_restart_does_not_kill_the_process() {
+    const PAUSE: Duration = Duration::from_millis(1);
+
+    let cluster = Cluster::prepare(Ups::One);
+    let path = cluster.path("notify");
+    let socket = UnixDatagram::bind(&path).unwrap();
+    let program = ["env", &format!("NOTIFY_SOCKET={}", path.display()), binary()];
+    let node = Up::node(&program.map(str::to_owned), &cluster.topology(), "W5", cluster.path("W5.log"));
+    let is_ready = |patience| {
+        let mut text = [0; 256];
+        socket.set_read_timeout(Some(patience)).unwrap();
+        socket.recv(&mut text).is_ok() && text.starts_with(b"READY=1")
+    };
+    assert!(is_ready(PATIENCE));
+
+    // The first signal asks for the restart, and the others arrive during each of its steps.
+    let deadline = Instant::now() + PATIENCE;
+    while !is_ready(PAUSE) {
+        assert!(Instant::now() < deadline, "it has not restarted: {}", node.log_tail());
+        node.signal(Signal::USR1);
+    }
 }

@@ -28,6 +28,7 @@ pub mod cores;
 mod driver;
 pub mod embedded;
 mod event;
+mod exec;
 mod file_times;
 mod inbound;
 mod inline_reads;

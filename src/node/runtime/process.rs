@@ -2,7 +2,6 @@
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -18,11 +17,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::clock::Clock;
 use super::event::Event;
+use super::exec::{own_command, replace_with};
 use super::outcome::Outcome;
 use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
 use super::repair::cloning::{self, Cloner};
-use super::repair::crash::own_command;
 use super::repair::host::Repair;
 use super::repair::refill::Refiller;
 use super::repair::upkeep::Checks;
@@ -140,7 +139,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     runtime.shutdown_background();
     match result? {
         Some(Successor::Itself(turn)) => Err(start_error(restart::become_successor(&program, turn))),
-        Some(Successor::AfterDamage) => Err(start_error(own_command(&program).exec())),
+        Some(Successor::AfterDamage) => Err(start_error(replace_with(&mut own_command(&program)))),
         Some(Successor::None) => {
             tracing::warn!(id = %options.id, "this process was removed from the topology");
             tell_removed(options.id);
@@ -251,7 +250,7 @@ async fn run(
     program: PathBuf,
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
-    // Install this handler first. After a restart the pid is already known, and SIGUSR1 would kill the process.
+    // Install this handler first. An earlier release does not make its successor ignore SIGUSR1 until then.
     let asked = restart::asked().map_err(start_error)?;
     let clock = Clock::start();
     process.check_not_running()?;

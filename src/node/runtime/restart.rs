@@ -25,9 +25,8 @@ use std::fs::{File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::MetadataExt;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -38,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::clock::sleep_until_beat;
 use super::event::Event;
+use super::exec::{own_command, replace_with};
 use super::file_times::FileTimes;
 use super::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::settings::{Loss, live, report};
@@ -399,10 +399,9 @@ fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
 /// `gateway` is the address on which the running process serves HTTP.
 pub(super) async fn try_program(program: &Path, gateway: Option<SocketAddr>) -> Result<(), RestartError> {
     let cannot = |reason| Err(RestartError::ProgramFails { program: program.to_owned(), reason });
-    let mut command = tokio::process::Command::new(program);
+    let mut command = tokio::process::Command::from(own_command(program));
     command.envs(gateway.map(|gateway| (OPEN_DOOR, gateway.to_string())));
-    let trial =
-        command.args(std::env::args_os().skip(1)).arg("--check").stdin(Stdio::null()).kill_on_drop(true).output();
+    let trial = command.arg("--check").stdin(Stdio::null()).kill_on_drop(true).output();
     match tokio::time::timeout(PROGRAM_WAIT, trial).await {
         Ok(Ok(output)) if output.status.success() => Ok(()),
         Ok(Ok(output)) => {
@@ -437,8 +436,8 @@ pub(super) fn is_successor(turn: &Path, me: ProcessId) -> bool {
 }
 
 /// Replaces this process with its successor. Returns only if `exec` fails.
-pub(super) fn become_successor(program: &PathBuf, lock: File) -> io::Error {
-    Command::new(program).args(std::env::args_os().skip(1)).stdin(Handover::get().successor_input(lock)).exec()
+pub(super) fn become_successor(program: &Path, lock: File) -> io::Error {
+    replace_with(own_command(program).stdin(Handover::get().successor_input(lock)))
 }
 
 /// A running process of this machine.

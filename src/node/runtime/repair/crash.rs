@@ -1,11 +1,10 @@
 //! What a process does when reading its store crashes it.
 
 use std::io;
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::runtime::exec::{own_command, replace_with};
 use crate::runtime::place::HostPlace;
 use crate::store::{Damage, DataFolder, StoreId, on_crash};
 
@@ -31,18 +30,12 @@ fn note(folder: &DataFolder, opened: Option<StoreId>, signal: &str) -> io::Resul
     if folder.store_id() == opened { folder.note_crash(&damage(signal)) } else { Ok(()) }
 }
 
-/// This process's command line.
-pub(in crate::runtime) fn own_command(program: &Path) -> Command {
-    let mut command = Command::new(program);
-    command.args(std::env::args_os().skip(1));
-    command
-}
-
 /// After a crash in the store, records the damage and restarts in place, so that the repair needs no supervisor.
 pub(super) fn restart_on_crash(folder: DataFolder, opened: OpenedStore, program: PathBuf) -> io::Result<()> {
     on_crash(move |signal| {
         // Without the record, the next start would crash at once.
-        let error = note(&folder, opened.get(), signal).err().unwrap_or_else(|| own_command(&program).exec());
+        let error =
+            note(&folder, opened.get(), signal).err().unwrap_or_else(|| replace_with(&mut own_command(&program)));
         tracing::error!(%error, "cannot restart after a crash in the store");
     })
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use tokio::sync::{Notify, mpsc};
 
-use super::crash::own_command;
 use super::host::{Repair, held_by, is_writer};
 use crate::runtime::clock::{Clock, sleep_until_beat};
 use crate::runtime::event;
+use crate::runtime::exec::own_command;
 use crate::store::{LmdbStore, Packing, Scrub, Store};
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
