@@ -138,6 +138,16 @@ impl Journal {
         let _ = std::fs::remove_file(self.path);
     }
 
+    /// Removes the journal of a last pass that was killed after it had finished. Any other file stays.
+    pub(crate) fn remove_if_of(path: &Path, pass: UserId) {
+        if path.exists()
+            && let Ok(journal) = Self::open(path)
+            && journal.state.pass == Some(pass)
+        {
+            journal.remove();
+        }
+    }
+
     /// Whether no pass has sent anything.
     pub(crate) fn is_empty(&self) -> bool {
         self.state.recorded == 0

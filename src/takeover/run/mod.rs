@@ -96,7 +96,8 @@ impl Takeover<'_> {
         let Self { source, media, topology, client, reporter, .. } = *self;
         let hosts = MediaFolder::new(topology, PathBuf::new())?;
         let earlier = begin::check_cluster(client, topology, &source.site).await?;
-        if earlier.as_ref().is_some_and(|earlier| earlier.finished.is_some()) {
+        if let Some(finished) = earlier.as_ref().filter(|earlier| earlier.finished.is_some()) {
+            Journal::remove_if_of(self.journal, finished.pass);
             return Ok(Outcome::FinishedEarlier);
         }
         let mut journal = Journal::open(self.journal)?;

@@ -264,6 +264,26 @@ async fn any_passes_give_the_result_of_one_pass_over_the_final_source() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_repeat_removes_the_journal_that_a_killed_last_pass_has_left() {
+    let scene = Scene::start().await;
+    let (known, database) = block_in_place(|| gotosocial::write(&scene));
+    let [journal, kept, foreign] = ["takeover-journal.sqlite", "kept", "foreign"].map(|name| scene.site.path(name));
+    scene.take_over_with(&known, &["--ahead"]).await.json();
+    std::fs::copy(&journal, &foreign).unwrap();
+    database.execute_batch("UPDATE lists SET title = 'Changed'").unwrap();
+    // A second name keeps the file, as a kill just before its removal does.
+    std::fs::hard_link(&journal, &kept).unwrap();
+    scene.take_over(&known).await.json();
+    std::fs::rename(kept, &journal).unwrap();
+
+    assert_eq!(scene.take_over(&known).await.json()["written"], false);
+    assert!(!journal.exists());
+    // A journal that names another pass may be another cluster's.
+    scene.take_over_with(&known, &["--journal", foreign.to_str().unwrap()]).await.json();
+    assert!(foreign.exists());
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_the_staff_read_a_copy_and_only_until_the_next_pass() {
     let scene = Scene::start().await;
     let (known, database) = block_in_place(|| gotosocial::write(&scene));
