@@ -99,7 +99,8 @@ impl App {
         body: &str,
     ) -> Result<(u16, String), ureq::Error> {
         let request = Request::builder().method(method).uri(format!("http://{gateway}{path}"));
-        let request = request.header("authorization", format!("Bearer {}", self.token));
+        // Without a token it is trimmed, as an HTTP parser does.
+        let request = request.header("authorization", format!("Bearer {}", self.token).trim_end());
         let request = request.header("content-type", "application/json").header("idempotency-key", key);
         let mut answer = self.agent.run(request.body(body.to_owned()).unwrap())?;
         Ok((answer.status().as_u16(), answer.body_mut().read_to_string()?))

@@ -10,17 +10,17 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use super::{id_of, resolve, send, until};
+use super::federation::{id_of, resolve, send, until};
+use crate::processes::App;
+use crate::processes::app::text;
 use gaggle_federation::PUBLIC;
 use gaggle_federation::signature::{SigningKey, sign, sign_with};
-use gaggle_testkit::processes::App;
-use gaggle_testkit::processes::app::text;
 
 static KEY: LazyLock<SigningKey> = LazyLock::new(|| SigningKey::from_pkcs8(&SigningKey::generate().unwrap()).unwrap());
 
 /// The response at a path.
 #[derive(Clone)]
-pub(super) enum Served {
+pub enum Served {
     Document(Value),
     Page(String),
     Redirect(String),
@@ -44,35 +44,35 @@ struct State {
     cache: Option<BTreeMap<String, (Instant, Value)>>,
 }
 
-pub(crate) struct Peer {
-    pub(super) domain: String,
+pub struct Peer {
+    pub domain: String,
     /// An anonymous client of the site under test.
     site: App,
     /// The name of that site, which deliveries are signed for.
-    pub(crate) site_name: String,
+    pub site_name: String,
     state: Arc<Mutex<State>>,
     ids: AtomicU32,
     _server: JoinSet<std::io::Result<()>>,
 }
 
 /// An object with further properties.
-pub(super) fn with(mut object: Value, more: Value) -> Value {
+pub fn with(mut object: Value, more: Value) -> Value {
     object.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     object
 }
 
 /// The URI of a local user.
-pub(crate) fn uri(user: &App) -> Value {
+pub fn uri(user: &App) -> Value {
     user.get("/api/v1/accounts/verify_credentials")["uri"].clone()
 }
 
 /// The site's copy of a remote post.
-pub(super) fn copy(user: &App, note: &Value) -> Value {
+pub fn copy(user: &App, note: &Value) -> Value {
     resolve(user, "statuses", &text(&note["id"])).unwrap()
 }
 
 /// The API's path of a status, with an ending.
-pub(crate) fn path(status: &Value, end: &str) -> String {
+pub fn path(status: &Value, end: &str) -> String {
     format!("/api/v1/statuses/{}{end}", text(&status["id"]))
 }
 
@@ -109,13 +109,13 @@ async fn respond(
             Served::Redirect(url) => return axum::response::Redirect::to(&url).into_response(),
             Served::Missing => return StatusCode::NOT_FOUND.into_response(),
             Served::Error(status) => return StatusCode::from_u16(status).unwrap().into_response(),
-            Served::Later => tokio::time::sleep(gaggle_testkit::processes::LOOK).await,
+            Served::Later => tokio::time::sleep(crate::processes::LOOK).await,
         }
     }
 }
 
 impl Peer {
-    pub(crate) async fn start(gateway: String) -> Self {
+    pub async fn start(gateway: String) -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let domain = listener.local_addr().unwrap().to_string();
         let state = Arc::<Mutex<State>>::default();
@@ -134,11 +134,11 @@ impl Peer {
         }
     }
 
-    pub(crate) fn url(&self, path: &str) -> String {
+    pub fn url(&self, path: &str) -> String {
         format!("http://{}/{path}", self.domain)
     }
 
-    pub(super) fn handle(&self, name: &str) -> String {
+    pub fn handle(&self, name: &str) -> String {
         format!("{name}@{}", self.domain)
     }
 
@@ -147,45 +147,45 @@ impl Peer {
     }
 
     /// Sets the response at a path or a URL.
-    pub(super) fn serve(&self, at: &str, served: Served) {
+    pub fn serve(&self, at: &str, served: Served) {
         self.state.lock().unwrap().served.insert(at.trim_start_matches(&self.url("")).to_owned(), served);
     }
 
     /// Empties the cache, and from now on serves each document for three minutes as it was first fetched.
-    pub(super) fn restart_cache(&self) {
+    pub fn restart_cache(&self) {
         self.state.lock().unwrap().cache = Some(BTreeMap::new());
     }
 
     /// Whether an activity has arrived with the very bytes in which a peer sends it.
-    pub(super) fn has_unchanged(&self, activity: &Value) -> bool {
+    pub fn has_unchanged(&self, activity: &Value) -> bool {
         self.state.lock().unwrap().bodies.get(&text(&activity["id"])) == Some(&format!("{activity:#}"))
     }
 
     /// Rejects all deliveries with 503 until `outage` returns.
-    pub(super) fn unavailable_during(&self, outage: impl FnOnce()) {
+    pub fn unavailable_during(&self, outage: impl FnOnce()) {
         self.refusing_during(503, outage);
     }
 
     /// Rejects all deliveries with a status until `outage` returns. With 429, it asks for a pause of an hour.
-    pub(super) fn refusing_during(&self, status: u16, outage: impl FnOnce()) {
+    pub fn refusing_during(&self, status: u16, outage: impl FnOnce()) {
         self.refuse(Some(status));
         outage();
         self.refuse(None);
     }
 
     /// From now on rejects all deliveries with a status, or none.
-    pub(crate) fn refuse(&self, status: Option<u16>) {
+    pub fn refuse(&self, status: Option<u16>) {
         self.state.lock().unwrap().refusal = status.map(|status| StatusCode::from_u16(status).unwrap());
     }
 
     /// Serves a document at its id.
-    pub(super) fn put(&self, document: Value) -> Value {
+    pub fn put(&self, document: Value) -> Value {
         self.serve(&text(&document["id"]), Served::Document(document.clone()));
         document
     }
 
     /// Makes WebFinger lead from a handle to an account of this server.
-    pub(super) fn finger(&self, handle: &str, subject: &str, name: &str) {
+    pub fn finger(&self, handle: &str, subject: &str, name: &str) {
         let link = json!({"rel": "self", "type": "application/activity+json", "href": self.url(name)});
         self.serve(
             &format!(".well-known/webfinger?resource=acct:{handle}"),
@@ -193,7 +193,7 @@ impl Peer {
         );
     }
 
-    pub(crate) fn actor(&self, name: &str, more: Value) -> Value {
+    pub fn actor(&self, name: &str, more: Value) -> Value {
         let id = self.url(name);
         self.finger(&self.handle(name), &self.handle(name), name);
         let actor = json!({
@@ -205,7 +205,7 @@ impl Peer {
     }
 
     /// Serves a public post.
-    pub(super) fn note(&self, name: &str, words: &str, more: Value) -> Value {
+    pub fn note(&self, name: &str, words: &str, more: Value) -> Value {
         let id = self.new_id(name);
         let author = self.url(name);
         let content = format!("<p>{words}</p>");
@@ -216,28 +216,28 @@ impl Peer {
     }
 
     /// Serves and delivers a public post.
-    pub(crate) fn create(&self, name: &str, words: &str, more: Value) -> Value {
+    pub fn create(&self, name: &str, words: &str, more: Value) -> Value {
         let note = self.note(name, words, more);
         self.act(name, "Create", &note);
         note
     }
 
-    pub(crate) fn act(&self, name: &str, kind: &str, object: &Value) -> Value {
+    pub fn act(&self, name: &str, kind: &str, object: &Value) -> Value {
         self.deliver(name, json!({"type": kind, "object": object}))
     }
 
     /// Completes, signs and delivers an activity.
-    pub(crate) fn deliver(&self, name: &str, activity: Value) -> Value {
+    pub fn deliver(&self, name: &str, activity: Value) -> Value {
         self.deliver_with(name, activity, None)
     }
 
     /// [`Self::deliver`], perhaps with a further signed header.
-    pub(super) fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
+    pub fn deliver_with(&self, name: &str, activity: Value, further: Option<(&'static str, String)>) -> Value {
         self.deliver_expecting(202, name, activity, further)
     }
 
     /// [`Self::deliver_with`], for a response with any status.
-    pub(super) fn deliver_expecting(
+    pub fn deliver_expecting(
         &self,
         status: u16,
         name: &str,
@@ -266,7 +266,7 @@ impl Peer {
 
     /// Waits for an activity of this type, and removes it from the inbox with all earlier ones.
     #[track_caller]
-    pub(crate) fn take(&self, kind: &str) -> Value {
+    pub fn take(&self, kind: &str) -> Value {
         let position = || self.state.lock().unwrap().inbox.iter().position(|activity| activity["type"] == kind);
         until(Some(kind), || position().map(|_| kind));
         let at = position().unwrap();
@@ -275,7 +275,7 @@ impl Peer {
 
     /// Waits for the activity with this id, removes it from the inbox with all earlier ones, and returns those.
     #[track_caller]
-    pub(super) fn take_until(&self, id: &Value) -> Vec<Value> {
+    pub fn take_until(&self, id: &Value) -> Vec<Value> {
         let position = || self.state.lock().unwrap().inbox.iter().position(|activity| activity["id"] == *id);
         until(true, || position().is_some());
         let at = position().unwrap();
@@ -283,17 +283,22 @@ impl Peer {
     }
 
     /// The types of the activities in the inbox, the oldest first.
-    pub(crate) fn received(&self) -> Vec<String> {
+    pub fn received(&self) -> Vec<String> {
         self.state.lock().unwrap().inbox.iter().map(|activity| text(&activity["type"])).collect()
     }
 
+    /// Empties the inbox, and returns its activities, the oldest first.
+    pub fn drain(&self) -> Vec<Value> {
+        std::mem::take(&mut self.state.lock().unwrap().inbox)
+    }
+
     /// A header of the request that has delivered an activity.
-    pub(super) fn header(&self, activity: &Value, name: &str) -> Option<String> {
+    pub fn header(&self, activity: &Value, name: &str) -> Option<String> {
         Some(self.state.lock().unwrap().headers[&text(&activity["id"])].get(name)?.to_str().unwrap().to_owned())
     }
 
     /// A document of the site, fetched with an account's signature.
-    pub(crate) fn fetch_as(&self, name: &str, url: &str) -> Value {
+    pub fn fetch_as(&self, name: &str, url: &str) -> Value {
         let now = jiff::Timestamp::now().as_second().unsigned_abs();
         let headers = sign(&KEY, &self.url(&format!("{name}#key")), "GET", &url.parse().unwrap(), None, now);
         let request = self.site.agent.get(url).header("accept", "application/activity+json");
@@ -303,13 +308,13 @@ impl Peer {
     }
 
     /// A document of the site.
-    pub(super) fn fetch(&self, url: &Value) -> Value {
+    pub fn fetch(&self, url: &Value) -> Value {
         let mut response = self.site.agent.get(text(url)).header("accept", "application/activity+json").call().unwrap();
         serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap()
     }
 
     /// Makes a user follow an account, and returns that account's id in the API.
-    pub(crate) fn followed_by(&self, name: &str, user: &App) -> String {
+    pub fn followed_by(&self, name: &str, user: &App) -> String {
         let id = id_of(user, &self.handle(name));
         let response = send(user, &format!("accounts/{id}/follow"), json!({}));
         assert_eq!([&response["following"], &response["requested"]], [true, false]);
