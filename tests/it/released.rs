@@ -472,8 +472,14 @@ async fn a_data_folder_and_an_export_of_version_17_keep_their_late_edit() {
     }
 }
 
-const FEDERATING: [&str; 5] =
-    ["host-4bb57866.txt", "host-2a59f548.txt", "host-822c9c7a.txt", "host-83fa67d8.txt", "host-8beed278.txt"];
+const FEDERATING: [&str; 6] = [
+    "host-4bb57866.txt",
+    "host-2a59f548.txt",
+    "host-822c9c7a.txt",
+    "host-83fa67d8.txt",
+    "host-8beed278.txt",
+    "host-0217f2c2.txt",
+];
 
 /// Checks what the scenarios with federation wrote. This cluster does not federate, so the outbox stays.
 async fn check_federation(cluster: &Cluster) {

@@ -94,6 +94,10 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-17-formats.txt", "ea12232252be48f43cec13b93755f411c811df7dbac42568c638a11d56c267e8"),
     ("wire-17-passes.txt", "a00468e0113bed86b4179fea3e803a3b9b96c1af71f897302da95c42762c1a22"),
     ("export-5.txt", "706c075dab32b1f5542557b49c30ed30fa0b96bbec566734842a29c33aed954a"),
+    ("host-0217f2c2-audiences.txt", "76ec1eee6f1fd6dcb41f68bf6e38d54566f4fe9c02555b51ff1f6624e2937999"),
+    ("host-0217f2c2.txt", "77c236c5c0d19048987ea681c9ea36b33f63d20ed57005530aaf99d879132584"),
+    ("responses-0217f2c2.txt", "3a850a248a770d24ae41c2d8662ab7c90d62faf3df63c4f54f9ed9b8f35adf88"),
+    ("site-0217f2c2.txt", "e107dd5bfe2aaf08c4bb53ce246de6902a42a905dd8bc06ebc2a9097d7df07c3"),
 ];
 
 #[test]

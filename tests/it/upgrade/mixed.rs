@@ -127,8 +127,8 @@ async fn the_release_works_as_one_host() {
 #[ignore = "needs the program of the release: run tests/release/mixed"]
 async fn an_empty_host_is_filled_by_the_release() {
     // Earlier releases can only send a snapshot.
-    let can_clone =
-        std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| ["83fa67d8", "8beed278"].contains(&release.as_str()));
+    let can_clone = std::env::var("GAGGLE_IT_RELEASE")
+        .is_ok_and(|release| ["83fa67d8", "8beed278", "0217f2c2"].contains(&release.as_str()));
     // At a lower version, the attempts to clone would race with the cluster, which raises its version at the start.
     let version = if can_clone { capability::CLONING } else { 2 };
     let cluster = Cluster::prepare(Ups::One);
