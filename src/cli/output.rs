@@ -321,11 +321,11 @@ impl Output {
         let counts = self.counts(details);
         let url = remote_posts::url(post).map(|url| format!("  {}", self.paint(Paint::Dim, &escape(url))));
         let url = url.unwrap_or_default();
-        format!("{time}  {id}  {author}{to}{by}{}: {text}{counts}{url}", self.audience(details))
+        format!("{time}  {id}  {author}{to}{by}{}: {text}{counts}{url}", self.restriction(details))
     }
 
     /// The mark of a post that is not public. It goes before the colon, where the text cannot imitate it.
-    fn audience(self, details: &PostDetails) -> String {
+    fn restriction(self, details: &PostDetails) -> String {
         let recipients = escape(&details.recipient_names.join(", "));
         let (paint, mark) = match (details.visibility(), recipients.as_str()) {
             _ if details.members_only.is_some() => (Paint::Attention, "members only".to_owned()),
@@ -392,7 +392,7 @@ impl Output {
         };
         let about = |post: &PostView| {
             let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
-            format!(" {id}{}: {}", self.audience(&post.details), self.text(post))
+            format!(" {id}{}: {}", self.restriction(&post.details), self.text(post))
         };
         let about = notification.post.as_ref().map(about).unwrap_or_default();
         let by = self.paint(Paint::Name, &escape(&notification.by));

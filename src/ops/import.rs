@@ -163,11 +163,11 @@ impl Importer<'_> {
         self.check_name(&request, &mut known.names).await?;
         // A cluster that is too old for a calendar would reject these fields.
         if let Some(dated) =
-            request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_audience.is_some())
+            request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_restriction.is_some())
             && !self.client.supports(capability::CALENDAR).await?
         {
             dated.post_created = None;
-            dated.post_audience = None;
+            dated.post_restriction = None;
         }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {

@@ -6,7 +6,9 @@
 use crate::model::collection::Collection;
 use crate::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
 use crate::model::payload::Payload;
-use crate::model::posts::post::{Audience, Change, ConversationId, Post, PostExtension, PostId, Revision, Visibility};
+use crate::model::posts::post::{
+    Change, ConversationId, Post, PostExtension, PostId, Restriction, Revision, Visibility,
+};
 use crate::model::posts::quote::QuoteState;
 use crate::model::record::{Record, RecordKey, Value};
 use crate::model::requests::dated::{Dated, DatedWrite};
@@ -206,7 +208,7 @@ impl Notification {
 #[doc(hidden)]
 impl Dated {
     pub fn from_parts(at: Hlc, write: DatedWrite) -> Self {
-        Self { at, write, post_created: None, post_audience: None }
+        Self { at, write, post_created: None, post_restriction: None }
     }
 }
 
@@ -225,7 +227,7 @@ impl Conversation {
 }
 
 #[doc(hidden)]
-impl Audience {
+impl Restriction {
     pub fn from_parts(visibility: Visibility, recipients: Vec<UserId>) -> Self {
         Self { visibility, recipients, exclusions: None, guests: None }
     }

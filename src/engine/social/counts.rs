@@ -27,7 +27,7 @@ use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::poll::{Poll, Vote};
-use gaggle_protocol::model::posts::post::{Audience, Post, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{Post, PostId, Restriction, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::tagged;
 
@@ -89,8 +89,8 @@ impl<'a> Counter<'a> {
         if let Some(derived) = self.derived() {
             return derived.number(Index::AddressedCount(author, recipient), &[]);
         }
-        let names = |to: Audience| to.visibility == Visibility::Private && to.recipients.contains(&recipient);
-        self.count_posts(&Topic::By(author), |item| Post::audience_in(&item.subject).is_some_and(names))
+        let names = |to: Restriction| to.visibility == Visibility::Private && to.recipients.contains(&recipient);
+        self.count_posts(&Topic::By(author), |item| Post::restriction_in(&item.subject).is_some_and(names))
     }
 
     /// The number of voters for a poll's current options, and the votes for each option.
@@ -164,7 +164,7 @@ impl<'a> Counter<'a> {
             counts.following += u32::from(!blockers.contains(&followee) && !self.hidden().has_account(followee));
         }
         counts.posts = self.count_posts(&Topic::By(user), |item| {
-            let restriction = Post::audience_in(&item.subject).map(|audience| audience.visibility);
+            let restriction = Post::restriction_in(&item.subject).map(|restriction| restriction.visibility);
             counts.private_posts += u32::from(restriction == Some(Visibility::Private));
             restriction.is_none()
         });
@@ -248,7 +248,7 @@ pub fn verify(rows: &dyn Rows) -> Option<Vec<String>> {
         let post = PostId { author, request: row.cause.request };
         let extension = row.extension;
         differences.extend(compare(&counters, &post, |counter| {
-            let recipients = extension.audience.iter().flat_map(|audience| &audience.recipients);
+            let recipients = extension.restriction.iter().flat_map(|restriction| &restriction.recipients);
             let addressed = Vec::from_iter(recipients.map(|user| counter.private_posts_to(author, *user)));
             (counter.post(&post), extension.poll.as_ref().map(|poll| counter.votes(&post, poll)), addressed)
         }));

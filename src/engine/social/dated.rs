@@ -18,7 +18,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::posts::post::{Audience, Change, Revision};
+use gaggle_protocol::model::posts::post::{Change, Restriction, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey};
 use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -29,13 +29,16 @@ use gaggle_protocol::unknown_variant;
 /// its local ids.
 pub(crate) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Option<Payload> {
     let Operation::Revision(Revision { post, change, .. }) = op else { return None };
-    let audience = dated.post_audience.clone().filter(|_| change.is_delete());
-    let audience = audience.map(|(visibility, recipients)| Box::new(Audience::from_parts(visibility, recipients)));
-    if !audience.as_ref().map_or(matches!(dated.write, DatedWrite::Tombstone(_)), |given| given.check(cx.user).is_ok())
+    let restriction = dated.post_restriction.clone().filter(|_| change.is_delete());
+    let restriction =
+        restriction.map(|(visibility, recipients)| Box::new(Restriction::from_parts(visibility, recipients)));
+    if !restriction
+        .as_ref()
+        .map_or(matches!(dated.write, DatedWrite::Tombstone(_)), |given| given.check(cx.user).is_ok())
     {
         return None;
     }
-    let change = build!(Change { parent: change.parent.clone(), audience, ..Change::default() });
+    let change = build!(Change { parent: change.parent.clone(), restriction, ..Change::default() });
     (post.author == cx.user && posts::request(cx.rows, post).is_none())
         .then(|| Payload::Revision(Revision::from_parts(post.clone(), change)))
 }

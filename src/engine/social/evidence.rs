@@ -45,7 +45,7 @@ fn copy(cx: Context<'_>, report: UserId, post: &PostId) -> Option<Evidence> {
     let PostRow { text, reply_to, presentation, mut extension, .. } = PostRow::decode(&row)?;
     extension.replaced = None;
     extension.app = None;
-    extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
+    extension.restriction.iter_mut().for_each(|restriction| restriction.exclusions = None);
     for attachment in extension.attachments.iter_mut().flatten() {
         // Admission has no randomness. The author and the post's other readers know only the last of these values.
         attachment.files.id = MediaId(key_of(rows::encode(&(report, cx.key, cx.wall.0, attachment.files.id))));

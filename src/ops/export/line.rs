@@ -270,7 +270,7 @@ impl Line {
         let event = match &item.payload {
             Payload::Register(account) => Event::Person { registered: account.name.clone() },
             Payload::Post(post) => {
-                let recipients = post.extension.audience.iter().flat_map(|audience| &audience.recipients);
+                let recipients = post.extension.restriction.iter().flat_map(|restriction| &restriction.recipients);
                 Event::Post {
                     post: post_text(&PostId { author: item.user, request: item.request.clone() }),
                     text: post.source().clone(),
@@ -359,12 +359,12 @@ impl Line {
         let is_public = self.v == VERSION_1 && self.visibility.is_none();
         let mut parent = None;
         let mut post_created = None;
-        let mut post_audience = None;
+        let mut post_restriction = None;
         if let Event::Delete { reply_to, created, recipients, .. } = &self.event {
             parent = reply_to.as_deref().map(parse_post).transpose()?;
             post_created = created.as_deref().and_then(parse_rfc3339);
             let ids = recipients.iter().map(|id| id.parse());
-            post_audience = self.visibility.zip(Some(ids.collect::<Result<Vec<UserId>, _>>()?));
+            post_restriction = self.visibility.zip(Some(ids.collect::<Result<Vec<UserId>, _>>()?));
         }
         let request = self.undated_request()?;
         let write = match &request.op {
@@ -379,7 +379,7 @@ impl Line {
             Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
         };
         Ok(Request {
-            dated: at.map(|at| build!(Dated { post_created, post_audience, ..Dated::from_parts(at, write) })),
+            dated: at.map(|at| build!(Dated { post_created, post_restriction, ..Dated::from_parts(at, write) })),
             ..request
         })
     }

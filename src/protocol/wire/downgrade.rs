@@ -7,7 +7,7 @@ use super::client::{FeedFrame, Response, ServerFrame};
 use crate::model::media::attachment::Attachment;
 use crate::model::payload::Payload;
 use crate::model::posts::post::Presentation;
-use crate::model::posts::post::{Audience, Change, Post, Revision, Visibility};
+use crate::model::posts::post::{Change, Post, Restriction, Revision, Visibility};
 use crate::model::record::Value;
 use crate::model::requests::command::Action;
 use crate::model::requests::export::ExportItem;
@@ -110,14 +110,14 @@ impl PostView {
 }
 
 /// The audience under which an older client gets a post for members only. Its readers are among the members.
-fn followers() -> Audience {
-    Audience { visibility: Visibility::Private, ..Audience::NOBODY }
+fn followers() -> Restriction {
+    Restriction { visibility: Visibility::Private, ..Restriction::NOBODY }
 }
 
 fn fit_post(post: &mut PostView, version: u16) {
     post.without_markup();
     if post.details.members_only.is_some() {
-        post.details.audience = Some(followers());
+        post.details.restriction = Some(followers());
     }
     if let Some(quoted) = post.details.quote.as_mut().and_then(|quote| quote.post.as_mut()) {
         fit_post(quoted, version);
@@ -139,7 +139,7 @@ fn without_version_17(payload: &mut Payload) {
             post.extension.markup = None;
             fit_fields(&mut post.extension.syntax, &mut post.extension.attachments);
             if post.extension.members_only.take().is_some() {
-                post.extension.audience = Some(followers());
+                post.extension.restriction = Some(followers());
             }
         }
         Payload::Revision(Revision { change, .. }) => {

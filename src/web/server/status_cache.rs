@@ -112,7 +112,7 @@ fn is_reusable(post: &PostView) -> bool {
     details.poll.is_none()
         && details.annotations.is_none()
         && details.app.is_none()
-        && details.audience.is_none()
+        && details.restriction.is_none()
         && details.marks.is_empty()
         && post.quoted().is_none_or(is_reusable)
 }

@@ -244,7 +244,7 @@ fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
         perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
         let post = build!(NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) });
         perform(&mut host, key(ANN), "b", *Command::publish(post).0).unwrap();
-        let audience = posts::audience(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });
-        assert_eq!(audience.map(|audience| audience.visibility), expected);
+        let restriction = posts::restriction(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });
+        assert_eq!(restriction.map(|restriction| restriction.visibility), expected);
     }
 }

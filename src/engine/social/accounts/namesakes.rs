@@ -18,7 +18,7 @@ const ANCESTORS_MAX: usize = 100;
 pub(crate) fn in_thread(rows: &dyn Rows, parent: Option<&PostId>, name: &str) -> Option<UserId> {
     let rivals = parent.map(|_| names::rivals(rows, name)).unwrap_or_default();
     let participant = |post: PostId| {
-        let recipients = posts::audience(rows, &post).map(|audience| audience.recipients).unwrap_or_default();
+        let recipients = posts::restriction(rows, &post).map(|restriction| restriction.recipients).unwrap_or_default();
         rivals.iter().copied().find(|user| *user == post.author || recipients.contains(user))
     };
     let ancestors = successors(parent.filter(|_| !rivals.is_empty()).cloned(), |post| parent_of(rows, post));

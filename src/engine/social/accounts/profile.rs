@@ -34,7 +34,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::Object;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::{Audience, Post, Visibility};
+use gaggle_protocol::model::posts::post::{Post, Restriction, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::remote::RemoteProfile;
 use gaggle_protocol::model::remote::{Migration, remote_id};
@@ -195,13 +195,14 @@ fn mentions(view: View<'_>, about: &str, preferences: &str) -> Option<Vec<String
 
 /// Whether a post with this subject counts in its author's profile. Direct messages never do.
 fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
-    Post::audience_in(subject)
-        .is_none_or(|audience| audience.visibility != Visibility::Direct && viewer.may_know(author, Some(&audience)))
+    Post::restriction_in(subject).is_none_or(|restriction| {
+        restriction.visibility != Visibility::Direct && viewer.may_know(author, Some(&restriction))
+    })
 }
 
 /// Whether the viewer may know of all of an author's followers-only posts.
 fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
-    viewer.may_know(author, Some(&build!(Audience { visibility: Visibility::Private, ..Audience::NOBODY })))
+    viewer.may_know(author, Some(&build!(Restriction { visibility: Visibility::Private, ..Restriction::NOBODY })))
 }
 
 /// Whether a post or boost counts as its author's activity for the viewer.

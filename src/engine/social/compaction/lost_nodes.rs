@@ -61,7 +61,7 @@ fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>)
     if posts::restricted_count(rows) > 0 {
         rows.ascend(Table::Posts, from, &[], &mut |key, row| {
             if let Some(((_, author), row)) = keys::parse_listed(key).zip(PostRow::decode(row))
-                && row.extension.audience.is_some_and(|audience| audience.exclusions.is_some())
+                && row.extension.restriction.is_some_and(|restriction| restriction.exclusions.is_some())
             {
                 found.push((key.to_vec(), PostId { author, request: row.cause.request }));
             }
@@ -76,7 +76,7 @@ fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>)
 /// The missing nodes of a post and its edits that can be rebuilt. `whole` has the roots that are known to lack none.
 fn rebuild_for(rows: &dyn Rows, post: &PostId, whole: &mut BTreeSet<UserId>) -> BTreeMap<UserId, ExclusionNode> {
     let mut found = BTreeMap::new();
-    let Some((row, audience)) = posts::request(rows, post).zip(posts::audience(rows, post)) else { return found };
+    let Some((row, restriction)) = posts::request(rows, post).zip(posts::restriction(rows, post)) else { return found };
     for (entry, root) in exclusions::roots(&row) {
         if whole.contains(&root) {
             continue;
@@ -85,7 +85,7 @@ fn rebuild_for(rows: &dyn Rows, post: &PostId, whole: &mut BTreeSet<UserId>) -> 
         exclusions::hashes(root, |hash| {
             exclusions::node(rows, hash).or_else(|| {
                 let build =
-                    || BTreeMap::from_iter(exclusion_tree::as_of(rows, post.author, &audience, entry.timestamp()));
+                    || BTreeMap::from_iter(exclusion_tree::as_of(rows, post.author, &restriction, entry.timestamp()));
                 let node = then.get_or_insert_with(build).remove(&hash)?;
                 found.insert(hash, node.clone());
                 Some(node)

@@ -20,7 +20,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::{Audience, ConversationId, Post};
+use gaggle_protocol::model::posts::post::{ConversationId, Post, Restriction};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::notification_filter::is_hidden;
 use gaggle_protocol::model::requests::response::{Conversation, PostView, QueryResponse};
@@ -57,7 +57,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
         let is_notice = item.kind == Kind::Record;
         let id = match is_notice {
             true => item.subject.get(1..).and_then(keys::parse_user).map(ConversationId),
-            false => Post::audience_in(&item.subject).and_then(|audience| audience.conversation(item.user)),
+            false => Post::restriction_in(&item.subject).and_then(|restriction| restriction.conversation(item.user)),
         };
         let id = id.filter(|id| !seen.contains(id) && (is_notice || reader.has(&item)) && seen.insert(*id));
         found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
@@ -93,9 +93,9 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let viewer = reader.viewer;
     // All messages have the same participants, so the scan stops at the first message if the viewer is not among them.
     // Exclusions differ between messages, and are ignored for this check.
-    let participants = |audience: Audience| build!(Audience { exclusions: None, ..audience });
+    let participants = |restriction: Restriction| build!(Restriction { exclusions: None, ..restriction });
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
-        .take_while(|item| viewer.may_know(item.user, Post::audience_in(&item.subject).map(participants).as_ref()));
+        .take_while(|item| viewer.may_know(item.user, Post::restriction_in(&item.subject).map(participants).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
     let record = |collection| view.record(user, collection, &RecordKey::Id(id.0));
     let marker =

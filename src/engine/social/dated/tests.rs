@@ -236,10 +236,10 @@ fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_aud
     let root = host.publish(ANN, public(THEN, "root"));
     let gone = PostId { author: user(ANN), request: "gone".parse().unwrap() };
     let leaf = host.publish(ANN, dated(THEN + 5, reply(&gone, Visibility::Public, "leaf")));
-    let post_audience = Some((Visibility::Private, vec![user(CAT)]));
+    let post_restriction = Some((Visibility::Private, vec![user(CAT)]));
     host.run(
         ANN,
-        Operation::Dated(build!(Dated { post_audience, ..dated_delete(THEN + 9, &gone, Some(&root)) }).into()),
+        Operation::Dated(build!(Dated { post_restriction, ..dated_delete(THEN + 9, &gone, Some(&root)) }).into()),
     );
     for (post, alone) in [(root, "root"), (leaf.clone(), "leaf")] {
         let seen = [BOB, CAT, DAN].map(|who| host.sees(who, Timeline::Thread(post.clone())).join(" "));

@@ -33,7 +33,7 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::posts::post::{Audience, PostId, Revision};
+use gaggle_protocol::model::posts::post::{PostId, Restriction, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem, TablePlace};
 use gaggle_protocol::model::requests::query::Scope;
@@ -102,9 +102,9 @@ fn without_remote(rows: &dyn Rows, user: UserId, id: &RequestId, mut payload: Pa
         Payload::Post(post) => {
             post.extension.federated = None;
             post.extension
-                .audience
+                .restriction
                 .iter_mut()
-                .for_each(|audience| audience.recipients.retain(|user| !is_remote(*user)));
+                .for_each(|restriction| restriction.recipients.retain(|user| !is_remote(*user)));
             post.reply_to.take_if(|parent| is_remote(parent.author));
             post.extension.quote.take_if(|quoted| is_remote(quoted.author));
         }
@@ -159,16 +159,16 @@ fn is_of_private_boost(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool
         && remote::is_boost_restricted(rows, user, key)
 }
 
-/// The audience of the restricted post that an entry creates, revises or marks.
-fn audience(rows: &dyn Rows, payload: &Payload) -> Option<Audience> {
+/// The restriction of the restricted post that an entry creates, revises or marks.
+fn restriction(rows: &dyn Rows, payload: &Payload) -> Option<Restriction> {
     match payload {
-        Payload::Post(post) => post.extension.audience.clone(),
+        Payload::Post(post) => post.extension.restriction.clone(),
         Payload::Record(Record { collection: Collection::FilterRule, value, .. }) => match value.get()? {
-            FilterRule::Post(post, _) => posts::audience(rows, &post),
+            FilterRule::Post(post, _) => posts::restriction(rows, &post),
             FilterRule::Keyword(..) => None,
         },
         Payload::Revision(Revision { post, .. }) | Payload::Record(Record { key: RecordKey::Post(post), .. }) => {
-            posts::audience(rows, post)
+            posts::restriction(rows, post)
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => None,
         _ => unknown_variant(),
@@ -236,8 +236,8 @@ impl Page<'_> {
         {
             return;
         }
-        let audience = audience(view.rows, &payload);
-        if edits_missing_post(view.rows, &payload) || !self.viewer.may_know(user, audience.as_ref()) {
+        let restriction = restriction(view.rows, &payload);
+        if edits_missing_post(view.rows, &payload) || !self.viewer.may_know(user, restriction.as_ref()) {
             return;
         }
         if !self.is_admitted(user, &payload) || (is_private_boost && self.viewer.scope == Scope::Unrestricted) {
@@ -246,11 +246,11 @@ impl Page<'_> {
         if let Payload::Post(post) = &mut payload {
             post.extension.app = None;
             post.extension.former = None;
-            post.extension.audience.iter_mut().for_each(|audience| audience.exclusions = None);
+            post.extension.restriction.iter_mut().for_each(|restriction| restriction.exclusions = None);
             post.reply_to.take_if(|parent| !self.viewer.may_know_parent(parent, &post.extension));
         } else if let Payload::Revision(Revision { change, .. }) = &mut payload {
             // An older reader would reject these.
-            change.audience = None;
+            change.restriction = None;
             change.exclusions = None;
             change.parent.take_if(|id| !self.viewer.may_know_stored_post(id));
         }
@@ -267,8 +267,8 @@ impl Page<'_> {
         }
         let name = if key.is_some() { names::shown_or_id(view.rows, user) } else { String::new() };
         let about = schema::concerns(&payload, view.rows, user);
-        let restricted = audience.as_ref().map(|audience| audience.visibility);
-        let mut post_recipients = deleted(&payload).and(audience).map(|audience| audience.recipients);
+        let restricted = restriction.as_ref().map(|restriction| restriction.visibility);
+        let mut post_recipients = deleted(&payload).and(restriction).map(|restriction| restriction.recipients);
         post_recipients.iter_mut().for_each(|all| all.retain(|user| !names::is_remote(view.rows, *user)));
         self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
         let post_created = deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post));

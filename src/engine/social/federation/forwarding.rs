@@ -40,7 +40,7 @@ pub(super) fn signer(view: View<'_>, forward: &Forward) -> Option<UserId> {
 pub(super) fn spreaders(view: View<'_>, forward: &Forward) -> Vec<UserId> {
     let rows = view.rows;
     let post = &forward.post;
-    if !is_in_effect(view, forward) || posts::audience(rows, post).is_some() {
+    if !is_in_effect(view, forward) || posts::restriction(rows, post).is_some() {
         return Vec::new();
     }
 
@@ -70,7 +70,7 @@ fn host_of_reply(view: View<'_>, forward: &Forward) -> Option<UserId> {
         Some((_, row)) => PostRow::decode(&row)?.reply_to?,
         None => posts::parent_of_deleted(view.rows, &forward.post)?,
     };
-    if posts::audience(view.rows, &parent).is_some() {
+    if posts::restriction(view.rows, &parent).is_some() {
         return None;
     }
     if forward.is_delete {

@@ -131,8 +131,8 @@ fn has_readers(rows: &dyn Rows, Outgoing { actor, activity, to, .. }: &Outgoing)
 /// An activity for all who may read a local post, if that is federated.
 fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Option<Outgoing> {
     let federated = post.extension.federated.as_ref().filter(|federated| federated.remote.is_none())?;
-    let to: Vec<UserId> = match &post.extension.audience {
-        Some(audience) => audience.recipients.clone(),
+    let to: Vec<UserId> = match &post.extension.restriction {
+        Some(restriction) => restriction.recipients.clone(),
         None => {
             let authors = post.reply_to.iter().chain(&post.extension.quote).map(|other| other.author);
             let earlier = if let Activity::Update(id) | Activity::Delete(id) = &activity {
@@ -253,7 +253,7 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
         }
         (Collection::Vote, RecordKey::Post(post), _) => to(Activity::Vote(post.clone()), post.author),
         // Other servers read pins from a public collection.
-        (Collection::Pin, RecordKey::Post(post), _) if posts::audience(rows, post).is_none() => {
+        (Collection::Pin, RecordKey::Post(post), _) if posts::restriction(rows, post).is_none() => {
             of_post(post, if *value == Value::On { Activity::Pin } else { Activity::Unpin })
         }
         (Collection::PollEnd, RecordKey::Post(post), _) if post.author == owner => of_post(post, Activity::Update),

@@ -355,7 +355,7 @@ fn may_get(
 }
 
 fn is_for_followers(rows: &dyn Rows, post: &PostId) -> bool {
-    posts::audience(rows, post).is_some_and(|audience| audience.visibility == Visibility::Private)
+    posts::restriction(rows, post).is_some_and(|restriction| restriction.visibility == Visibility::Private)
 }
 
 /// The timestamp of a post, also of a deleted one. No former follower has had a post that this host does not know.
@@ -368,7 +368,7 @@ fn created(rows: &dyn Rows, post: &PostId) -> Hlc {
 pub(super) fn is_for_predecessor(rows: &dyn Rows, user: UserId, post: &PostId) -> bool {
     let returned = records::last(rows, user, Collection::Suspend, &RecordKey::Account(user));
     returned.is_some_and(|(at, _)| names::is_remote(rows, user) && user != post.author && created(rows, post) < at.hlc)
-        && posts::audience(rows, post).is_some()
+        && posts::restriction(rows, post).is_some()
 }
 
 fn has_left_since(rows: &dyn Rows, follower: UserId, followee: UserId, since: Hlc) -> bool {

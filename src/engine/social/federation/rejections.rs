@@ -71,7 +71,7 @@ pub(crate) fn before(cx: Context<'_>, entry: &Entry, activities: &[Outgoing]) ->
     let is_private = |Outgoing { activity, to_followers, .. }: &&Outgoing| match (activity, &entry.payload) {
         (Activity::Create(_), Payload::Post(post)) => post.visibility() == Visibility::Private,
         (Activity::Create(post) | Activity::Update(post) | Activity::Toggle(_, Toggle::Boost(post)), _) => {
-            *to_followers && posts::audience(cx.rows, post).is_some()
+            *to_followers && posts::restriction(cx.rows, post).is_some()
         }
         (_, _) => false,
     };
@@ -81,7 +81,8 @@ pub(crate) fn before(cx: Context<'_>, entry: &Entry, activities: &[Outgoing]) ->
 /// Whether the server of `reader` would show a restricted post to an account that was suspended before it. That server had
 /// no other follower then, or the follow would have ended.
 pub(super) fn would_expose(rows: &dyn Rows, post: &PostId, reader: UserId) -> bool {
-    let is_private = posts::audience(rows, post).is_some_and(|audience| !audience.recipients.contains(&reader));
+    let is_private =
+        posts::restriction(rows, post).is_some_and(|restriction| !restriction.recipients.contains(&reader));
     let written = || posts::find(rows, post).map(|(at, _)| at.hlc);
     is_private
         && waiting(rows, post.author)

@@ -215,8 +215,8 @@ impl<'a> Inbox<'a> {
             return Vec::new();
         };
         let is_message = item.kind == Kind::Post && item.user != user && item.timestamp == position;
-        let audience = is_message.then(|| Post::audience_in(&item.subject)).flatten();
-        let conversation = audience.and_then(|audience| audience.conversation(item.user));
+        let restriction = is_message.then(|| Post::restriction_in(&item.subject)).flatten();
+        let conversation = restriction.and_then(|restriction| restriction.conversation(item.user));
         let conversation = conversation.map(|id| (position.hlc, Collection::LateConversation, RecordKey::Id(id.0)));
         let notification = (position.hlc, Collection::LateNotification, key(item.timestamp.hlc.0, 0));
         conversation.into_iter().chain([notification]).collect()

@@ -42,7 +42,10 @@ pub(crate) fn by_request(viewer: &Viewer<'_>, request: &RequestId) -> Option<Pos
         text: String::new(),
         reply_to: posts::parent_of_deleted(view.rows, &id),
         presentation: None,
-        extension: build!(PostExtension { audience: Post::audience_in(&row.subject), ..PostExtension::default() }),
+        extension: build!(PostExtension {
+            restriction: Post::restriction_in(&row.subject),
+            ..PostExtension::default()
+        }),
     };
     if let Some((Post { text, presentation, extension, .. }, edited)) = last_version(view, &id, first, deleted) {
         evidence = Evidence { text: text.into(), presentation, extension, edited: edited.map(|at| at.hlc), ..evidence };

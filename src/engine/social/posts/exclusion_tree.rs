@@ -35,7 +35,7 @@ use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::exclusion::{self, Exclusion, ExclusionKind, ExclusionNode, FANOUT};
-use gaggle_protocol::model::posts::post::{Audience, Revision, Visibility};
+use gaggle_protocol::model::posts::post::{Restriction, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::unknown_variant;
@@ -46,16 +46,16 @@ pub(crate) type Nodes = Vec<(UserId, ExclusionNode)>;
 /// Puts the root into a restricted post or edit. Returns the operators' records that must be written before it.
 pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, Record)> {
     let mut nodes = Nodes::new();
-    let mut root = |audience: &Audience| {
+    let mut root = |restriction: &Restriction| {
         // No host serves a takeover before it has all blocks, and a later pass may erase those that exist now.
         let is_needed = !cx.is_import() || !crate::social::former::is_unfinished(cx.rows);
-        is_needed.then(|| build(cx.user, current(cx, audience), 0, &mut nodes))?
+        is_needed.then(|| build(cx.user, current(cx, restriction), 0, &mut nodes))?
     };
     match payload {
         _ if cx.version < capability::EXCLUSIONS => {}
-        Payload::Post(post) => post.extension.audience.iter_mut().for_each(|one| one.exclusions = root(one)),
+        Payload::Post(post) => post.extension.restriction.iter_mut().for_each(|one| one.exclusions = root(one)),
         Payload::Revision(Revision { post, change, .. }) if !change.is_delete() => {
-            change.exclusions = posts::audience(cx.rows, post).as_ref().and_then(root);
+            change.exclusions = posts::restriction(cx.rows, post).as_ref().and_then(root);
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) | Payload::Revision(_) => {}
         _ => unknown_variant(),
@@ -76,7 +76,7 @@ pub(crate) fn to_record(hash: UserId, node: &ExclusionNode) -> (RequestId, Recor
 
 /// The tree for an audience by the records before a timestamp. It equals the tree of a post with that timestamp, unless
 /// the post's host had other records.
-pub(crate) fn as_of(rows: &dyn Rows, author: UserId, audience: &Audience, at: Timestamp) -> Nodes {
+pub(crate) fn as_of(rows: &dyn Rows, author: UserId, restriction: &Restriction, at: Timestamp) -> Nodes {
     let mut accounts: BTreeSet<UserId> = of_all_accounts(rows, author).iter().map(|one| one.account).collect();
     records::each_write(rows, author, Collection::Block, &mut |_, row| {
         if let RecordKey::Account(account) = row.record.key {
@@ -86,13 +86,13 @@ pub(crate) fn as_of(rows: &dyn Rows, author: UserId, audience: &Audience, at: Ti
     let then = RecordsBefore { rows, at };
     let mut nodes = Nodes::new();
     let all = || accounts.iter().flat_map(|account| exclusions::of_account(&then, author, *account)).collect();
-    build(author, of_audience(&then, author, audience, all), 0, &mut nodes);
+    build(author, of_audience(&then, author, restriction, all), 0, &mut nodes);
     nodes
 }
 
 /// The caller's exclusions that matter to an audience, sorted.
-fn current(cx: Context<'_>, audience: &Audience) -> Vec<Exclusion> {
-    let mut all = of_audience(cx.rows, cx.user, audience, || of_all_accounts(cx.rows, cx.user));
+fn current(cx: Context<'_>, restriction: &Restriction) -> Vec<Exclusion> {
+    let mut all = of_audience(cx.rows, cx.user, restriction, || of_all_accounts(cx.rows, cx.user));
     // A write that only an unfinished snapshot has brought may never reach other hosts.
     if meta::has_unheld(cx.rows) {
         let row =
@@ -106,11 +106,11 @@ fn current(cx: Context<'_>, audience: &Audience) -> Vec<Exclusion> {
 fn of_audience(
     rows: &dyn Rows,
     author: UserId,
-    audience: &Audience,
+    restriction: &Restriction,
     all: impl FnOnce() -> Vec<Exclusion>,
 ) -> Vec<Exclusion> {
-    let mut found: Vec<Exclusion> = if audience.visibility == Visibility::Direct {
-        let all = audience.recipients.iter().flat_map(|account| exclusions::of_account(rows, author, *account));
+    let mut found: Vec<Exclusion> = if restriction.visibility == Visibility::Direct {
+        let all = restriction.recipients.iter().flat_map(|account| exclusions::of_account(rows, author, *account));
         all.filter(|one| one.kind == ExclusionKind::Block).collect()
     } else {
         all().into_iter().chain(exclusions::lock(rows, author)).collect()

@@ -26,7 +26,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
         versions.extend(next.map(|post| (post, Some(revision.entry.hlc))));
     }
     // Versions from two branches of a fork have different exclusions.
-    versions.retain(|(version, _)| viewer.may_read(post.author, version.extension.audience.as_ref()));
+    versions.retain(|(version, _)| viewer.may_read(post.author, version.extension.restriction.as_ref()));
     // An app that retries an edit at another gateway sends it under a new request id.
     versions.dedup_by(|(later, _), (earlier, _)| later == earlier);
     let versions = versions.into_iter().rev().map(|(post, edited)| {

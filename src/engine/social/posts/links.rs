@@ -19,7 +19,7 @@ pub(crate) fn previewed(rows: &dyn Rows, post: &PostId) -> Option<String> {
 /// [`previewed`] for a decoded post.
 pub(crate) fn of_row(rows: &dyn Rows, author: UserId, post: &PostRow<'_>) -> Option<String> {
     let PostRow { text, extension, .. } = post;
-    if Visibility::of(extension.audience.as_ref(), None) == Visibility::Direct {
+    if Visibility::of(extension.restriction.as_ref(), None) == Visibility::Direct {
         return None;
     }
     if extension.is_remote() {

@@ -30,7 +30,7 @@ use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::media::attachment::{Attachment, are_mixed};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::app::PostApp;
-use gaggle_protocol::model::posts::post::{Audience, NewPost, Post, PostExtension, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{NewPost, Post, PostExtension, PostId, Restriction, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::{self, Format, Syntax, Written};
@@ -53,16 +53,16 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         return Err(bad_request("only a takeover gives a post a former id"));
     }
     let mut post = stored(request, visibility);
-    let audience =
-        visibility.is_restricted().then(|| audience(cx, request, &post, visibility, recipients)).transpose()?;
-    if audience.is_none() && !request.to.is_empty() {
+    let restriction =
+        visibility.is_restricted().then(|| restriction(cx, request, &post, visibility, recipients)).transpose()?;
+    if restriction.is_none() && !request.to.is_empty() {
         return Err(bad_request("only a private or direct post has recipients: set its visibility"));
     }
 
-    post.extension.members_only = (audience.is_none() && is_for_members(cx, request)).then_some(true);
-    post.extension.audience = audience;
+    post.extension.members_only = (restriction.is_none() && is_for_members(cx, request)).then_some(true);
+    post.extension.restriction = restriction;
     post.extension.has_restricted_parent =
-        request.reply_to.as_ref().and_then(|parent| posts::audience(cx.rows, parent)).map(|_| true);
+        request.reply_to.as_ref().and_then(|parent| posts::restriction(cx.rows, parent)).map(|_| true);
     post.extension.created = request.created;
     post.extension.federated = federated::of_new(cx, request, &post)?;
     post.extension.syntax = syntax(cx, &post);
@@ -72,10 +72,11 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     if cx.is_remote() && !cx.is_import() {
         // The post exists on its server in any case, and its text links to what it quotes.
         let dropped = post.extension.quote.take_if(|quoted| quotes::check(cx, quoted, visibility).is_err());
-        if let (Some(_), Some(audience), Some(federated)) = (dropped, &mut post.extension.audience, &request.federated)
+        if let (Some(_), Some(restriction), Some(federated)) =
+            (dropped, &mut post.extension.restriction, &request.federated)
         {
             // Its author was a reader only as the approver of the quote.
-            audience.recipients.retain(|user| federated.mentions.contains(user));
+            restriction.recipients.retain(|user| federated.mentions.contains(user));
         }
     } else {
         check_embeds(cx, request, visibility)?;
@@ -123,8 +124,13 @@ pub(crate) fn check_attachment_count(cx: Context<'_>, count: usize, before: usiz
 
 /// Rejects a restricted post that stays on the site although it has a recipient elsewhere, who would get nothing.
 fn check_leaves_site(cx: Context<'_>, post: &Post) -> Result<(), Refusal> {
-    let audience = post.extension.audience.as_ref().filter(|_| post.extension.federated.is_none() && !cx.is_import());
-    match audience.iter().flat_map(|audience| &audience.recipients).find(|user| names::is_remote(cx.rows, **user)) {
+    let restriction =
+        post.extension.restriction.as_ref().filter(|_| post.extension.federated.is_none() && !cx.is_import());
+    match restriction
+        .iter()
+        .flat_map(|restriction| &restriction.recipients)
+        .find(|user| names::is_remote(cx.rows, **user))
+    {
         Some(user) => {
             let name = names::shown_or_id(cx.rows, *user);
             Err(bad_request(format!("this post stays on this site, so it cannot reach {name}")))
@@ -170,24 +176,24 @@ pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
 /// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
 fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
     let (_, row) = posts::find(rows, parent)?;
-    let PostRow { presentation, extension: PostExtension { audience, federated, .. }, .. } = PostRow::decode(&row)?;
-    let visibility = Visibility::of(audience.as_ref(), presentation.as_deref());
+    let PostRow { presentation, extension: PostExtension { restriction, federated, .. }, .. } = PostRow::decode(&row)?;
+    let visibility = Visibility::of(restriction.as_ref(), presentation.as_deref());
     recipients.insert(parent.author);
     // Somebody whom an edit of a remote post has dropped can still read it, but gets no replies.
     let is_addressed =
         |user: &UserId| federated.as_ref().is_none_or(|one| one.remote.is_none() || one.mentions.contains(user));
-    recipients.extend(audience.iter().flat_map(Audience::named).filter(is_addressed));
+    recipients.extend(restriction.iter().flat_map(Restriction::named).filter(is_addressed));
     Some(visibility)
 }
 
 /// Resolves the recipients of a restricted post to account ids.
-fn audience(
+fn restriction(
     cx: Context<'_>,
     request: &NewPost,
     post: &Post,
     visibility: Visibility,
     mut recipients: BTreeSet<UserId>,
-) -> Result<Audience, Refusal> {
+) -> Result<Restriction, Refusal> {
     let max = limits::POST_RECIPIENTS_MAX;
     let too_many = || bad_request(format!("a post may have up to {max} recipients"));
     // The caller may name itself.
@@ -209,7 +215,7 @@ fn audience(
     if recipients.len() > max {
         return Err(too_many());
     }
-    Ok(Audience::from_parts(visibility, recipients.into_iter().collect()))
+    Ok(Restriction::from_parts(visibility, recipients.into_iter().collect()))
 }
 
 /// The post of a request, without what depends on the store.
@@ -235,11 +241,11 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
     let first = posts::find(cx.rows, &id);
     let members_only = (request.members_only == Some(true) || posts::is_for_members(cx.rows, &id)).then_some(true);
     let app = first.map_or(request.app.clone(), |(_, row)| PostRow::decode(&row)?.extension.app);
-    let candidates = |visibility, audience: Option<Audience>| {
+    let candidates = |visibility, restriction: Option<Restriction>| {
         let extension = |(has_restricted_parent, syntax)| {
             build!(PostExtension {
-                members_only: members_only.filter(|_| audience.is_none()),
-                audience: audience.clone(),
+                members_only: members_only.filter(|_| restriction.is_none()),
+                restriction: restriction.clone(),
                 app: app.clone(),
                 has_restricted_parent,
                 syntax,
@@ -265,20 +271,20 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
             })
             .collect::<Vec<_>>()
     };
-    let Some(audience) = Post::audience_in(subject) else {
+    let Some(restriction) = Post::restriction_in(subject) else {
         let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
         return visibilities.flat_map(|visibility| candidates(visibility, None)).collect();
     };
     let is_recipient = |name: &String| {
         let named = names::resolve_name(cx.rows, name);
-        audience
+        restriction
             .recipients
             .iter()
             .chain([&cx.user])
             .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
     };
-    let is_same = allows(&audience.visibility) && request.to.iter().all(is_recipient);
-    if is_same { candidates(audience.visibility, Some(audience)) } else { Vec::new() }
+    let is_same = allows(&restriction.visibility) && request.to.iter().all(is_recipient);
+    if is_same { candidates(restriction.visibility, Some(restriction)) } else { Vec::new() }
 }
 
 /// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster
@@ -304,8 +310,8 @@ pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
 
     // A message for `@ann-` must not reach `ann`, even at a host that does not know `ann-` yet.
     let is_hyphenated = |name: &&str| name.ends_with('-') || name.contains("--");
-    let keeps_hyphens =
-        post.extension.audience.is_some() || names.iter().copied().filter(is_hyphenated).any(|name| is_account(&name));
+    let keeps_hyphens = post.extension.restriction.is_some()
+        || names.iter().copied().filter(is_hyphenated).any(|name| is_account(&name));
     let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
     let differs = || {
         cx.version >= capability::TEXT_SYNTAX
@@ -388,7 +394,7 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
         check_consent(cx, post, interaction, verb)?;
     }
     let is_pinned = || cx.view().is_on(cx.user, Collection::Pin, &RecordKey::Post(post.clone()));
-    match (collection, posts::audience(cx.rows, post).map(|audience| audience.visibility)) {
+    match (collection, posts::restriction(cx.rows, post).map(|restriction| restriction.visibility)) {
         (Collection::Boost, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be boosted")),
         (Collection::Boost, Some(_)) if post.author != cx.user => {
             Err(bad_request("only its author can boost a followers-only post"))

@@ -101,7 +101,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
         change.parent = before.reply_to.filter(|_| is_upgraded);
         change.federated = None;
         change.members_only = before.extension.members_only;
-        let guests = before.extension.audience.and_then(|audience| audience.guests);
+        let guests = before.extension.restriction.and_then(|restriction| restriction.guests);
         change.notifies = guests.map(|all| all.into_iter().take(limits::POST_TOPICS_MAX).collect());
     } else {
         check_repeats(cx, id, &row, &change)?;
@@ -164,12 +164,13 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
         let by_id = post.extension.federated.iter().filter(|one| one.remote.is_some()).flat_map(|one| &one.mentions);
         posts::named(post).filter_map(account).chain(by_id.copied()).collect()
     };
-    if let Some(audience) = &after.extension.audience {
+    if let Some(restriction) = &after.extension.restriction {
         if !cx.is_remote() || cx.version < capability::REMOTE_AUDIENCES {
             return None;
         }
-        let is_new = |user: &UserId| !names::is_remote(cx.rows, *user) && audience.named().all(|known| known != *user);
-        let space = limits::POST_TOPICS_MAX.saturating_sub(audience.guests.as_ref().map_or(0, Vec::len));
+        let is_new =
+            |user: &UserId| !names::is_remote(cx.rows, *user) && restriction.named().all(|known| known != *user);
+        let space = limits::POST_TOPICS_MAX.saturating_sub(restriction.guests.as_ref().map_or(0, Vec::len));
         let guests = Vec::from_iter(mentioned(after).into_iter().filter(is_new).take(space));
         return (!guests.is_empty()).then_some(guests);
     }
@@ -186,11 +187,11 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
 
 /// Rejects an edit of a restricted post that adds a mention of a non-recipient, who would get nothing.
 fn check_mentions(cx: Context<'_>, before: &Post, after: &Post) -> Result<(), Refusal> {
-    let Some(audience) = before.extension.audience.as_ref().filter(|_| !cx.is_import() && !cx.is_remote()) else {
+    let Some(restriction) = before.extension.restriction.as_ref().filter(|_| !cx.is_import() && !cx.is_remote()) else {
         return Ok(());
     };
     let known: BTreeSet<UserId> = publish::mentioned(cx.rows, before.reply_to.as_ref(), before.written())
-        .chain(audience.recipients.iter().copied())
+        .chain(restriction.recipients.iter().copied())
         .collect();
     match publish::mentioned(cx.rows, before.reply_to.as_ref(), after.written())
         .find(|user| *user != cx.user && !known.contains(user))

@@ -23,7 +23,7 @@ pub(crate) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) ->
     viewer.check_readable(quoted)?;
     let (_, row) = posts::find(cx.rows, quoted).ok_or_else(|| unknown_post(quoted))?;
     let PostRow { presentation, extension, .. } = PostRow::decode(&row).ok_or_else(|| unknown_post(quoted))?;
-    let original = Visibility::of(extension.audience.as_ref(), presentation.as_deref());
+    let original = Visibility::of(extension.restriction.as_ref(), presentation.as_deref());
     // Between two remote accounts, the stamp decides.
     let is_foreign = cx.is_remote() && names::is_remote(cx.rows, quoted.author);
     let policy =

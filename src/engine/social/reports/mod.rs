@@ -69,10 +69,10 @@ fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 /// the server, which is in no audience.
 pub(crate) fn reader_at_server(view: View<'_>, reporter: UserId, post: &PostId) -> Option<UserId> {
     let server = remote::server_of(view.rows, reporter)?;
-    let audience = remote::federated(view.rows, post).and(posts::audience(view.rows, post))?;
-    let followers = (audience.visibility == Visibility::Private)
+    let restriction = remote::federated(view.rows, post).and(posts::restriction(view.rows, post))?;
+    let followers = (restriction.visibility == Visibility::Private)
         .then(|| Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(post.author)).descending(None));
-    audience.named().chain(followers.into_iter().flatten()).find(|user| {
+    restriction.named().chain(followers.into_iter().flatten()).find(|user| {
         remote::server_of(view.rows, *user).as_ref() == Some(&server)
             && Viewer::new(view, *user, Scope::All).check_readable(post).is_ok()
     })

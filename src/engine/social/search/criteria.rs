@@ -133,7 +133,7 @@ impl Candidate<'_> {
                 .is_some_and(|code| text::is_in_language(code.as_str(), wanted)),
             Property::InLibrary => self.is_in_library(viewer),
             Property::Public => {
-                Visibility::of(extension.audience.as_ref(), options) == Visibility::Public
+                Visibility::of(extension.restriction.as_ref(), options) == Visibility::Public
                     && viewer.may_search(self.author)
             }
             Property::Any => true,
@@ -147,7 +147,7 @@ impl Candidate<'_> {
         let key = RecordKey::Post(self.id());
         let mut mentions = extension.written(self.post.text).mentions();
         self.author == me
-            || extension.audience.as_ref().is_some_and(|audience| audience.recipients.contains(&me))
+            || extension.restriction.as_ref().is_some_and(|restriction| restriction.recipients.contains(&me))
             || mentions.any(|name| names::resolve_name(view.rows, name) == Some(me))
             || [Collection::Like, Collection::Boost, Collection::Bookmark]
                 .iter()

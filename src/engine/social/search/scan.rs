@@ -81,7 +81,7 @@ impl<'a> Scan<'a> {
         let Some(((at, author), post)) = keys::parse_listed(key).zip(PostRow::decode(row)) else { return false };
         // Such a post must not count, or the position at which the scan stops would reveal it.
         let is_admitted = self.viewer.admits(author, post.presentation.as_deref(), post.extension.members_only);
-        if !is_admitted || !self.viewer.may_know(author, post.extension.audience.as_ref()) {
+        if !is_admitted || !self.viewer.may_know(author, post.extension.restriction.as_ref()) {
             return false;
         }
         let is_match = self.criteria.admit(self.viewer, &Candidate { author, created: at.hlc, key, row, post });

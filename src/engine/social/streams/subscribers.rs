@@ -20,7 +20,7 @@ use gaggle_base::id::{FeedId, UserId};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::{Audience, Visibility};
+use gaggle_protocol::model::posts::post::{Restriction, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::{Scope, StreamKind};
 use gaggle_protocol::model::text;
@@ -245,9 +245,9 @@ impl Subscribers {
     }
 
     /// The streams of the accounts that may be in the audience of a restricted post.
-    pub(super) fn audience(&self, rows: &dyn Rows, author: UserId, audience: &Audience) -> Vec<Slot> {
-        let mut users: BTreeSet<UserId> = audience.named().chain([author]).collect();
-        if audience.visibility == Visibility::Private {
+    pub(super) fn restriction(&self, rows: &dyn Rows, author: UserId, restriction: &Restriction) -> Vec<Slot> {
+        let mut users: BTreeSet<UserId> = restriction.named().chain([author]).collect();
+        if restriction.visibility == Visibility::Private {
             users.extend(owners_among(rows, Collection::Follow, &RecordKey::Account(author), &self.accounts));
         }
         users.iter().filter_map(|user| self.accounts.get(user)).flatten().copied().collect()

@@ -33,7 +33,7 @@ use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
-use gaggle_protocol::model::posts::post::{Audience, Change, PostId, Revision, Visibility};
+use gaggle_protocol::model::posts::post::{Change, PostId, Restriction, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::response::{Notification, PostView, StreamEvent};
 use gaggle_protocol::unknown_variant;
@@ -274,7 +274,7 @@ impl<'a> Walk<'a> {
         let lost = before.map(|before| if before == now { entry.hlc } else { before }).filter(|lost| *lost != now);
         for (slot, created) in apps.iter().filter_map(|slot| Some((*slot, lost?))) {
             let viewer = self.viewers.get(slot);
-            if viewer.may_know(entry.user, post.details().audience.as_ref()) && viewer.admits_post(&post.post_id()) {
+            if viewer.may_know(entry.user, post.details().restriction.as_ref()) && viewer.admits_post(&post.post_id()) {
                 self.emit(slot, StreamEvent::new_gone(created, VersionVector::new()));
             }
         }
@@ -352,10 +352,10 @@ impl<'a> Walk<'a> {
         let RecordKey::Post(post) = key else { return 0 };
         let listeners = self.listeners(by);
         let before = self.delivered;
-        let audience = posts::audience(self.view.rows, post);
+        let restriction = posts::restriction(self.view.rows, post);
         for slot in listening(&listeners, at).chain(self.lists_with(by)) {
             let viewer = self.viewers.get(slot);
-            if viewer.may_know(post.author, audience.as_ref()) && viewer.admits_post(post) {
+            if viewer.may_know(post.author, restriction.as_ref()) && viewer.admits_post(post) {
                 self.emit(slot, StreamEvent::new_gone(at.hlc, VersionVector::new()));
             }
         }
@@ -405,17 +405,17 @@ impl<'a> Walk<'a> {
         bytes + boosts.map(|(at, row)| self.emit_gone_boost(user, at, &row.record.key)).sum::<usize>()
     }
 
-    /// The streams whose viewer may know of a post with this audience.
-    fn knowing(&self, post: &PostId, audience: Option<&Audience>) -> Vec<Slot> {
+    /// The streams whose viewer may know of a post with this restriction.
+    fn knowing(&self, post: &PostId, restriction: Option<&Restriction>) -> Vec<Slot> {
         let rows = self.view.rows;
-        let Some(restricted) = audience else {
+        let Some(restricted) = restriction else {
             let is_open =
                 web_visibility(self.view, post.author) == Default::default() && !posts::is_for_members(rows, post);
             let all = self.subscribers.all.keys().copied();
             return all.filter(|slot| is_open || self.viewers.get(*slot).admits_post(post)).collect();
         };
-        let mut slots = self.subscribers.audience(rows, post.author, restricted);
-        slots.retain(|slot| self.viewers.get(*slot).may_know(post.author, audience));
+        let mut slots = self.subscribers.restriction(rows, post.author, restricted);
+        slots.retain(|slot| self.viewers.get(*slot).may_know(post.author, restriction));
         slots
     }
 
@@ -425,7 +425,7 @@ impl<'a> Walk<'a> {
         for post in deleted {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
-            for slot in self.knowing(post, posts::audience_of(&row).as_ref()) {
+            for slot in self.knowing(post, posts::restriction_of(&row).as_ref()) {
                 self.emit(slot, StreamEvent::new_deleted(post.clone(), first.hlc, VersionVector::new()));
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {

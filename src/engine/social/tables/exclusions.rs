@@ -161,7 +161,8 @@ pub(crate) fn hashes(root: UserId, mut find: impl FnMut(UserId) -> Option<Exclus
 
 /// The roots that a post and its edits name, each with its entry.
 pub(crate) fn roots(post: &RequestRow<Payload>) -> impl Iterator<Item = (&Carrier, UserId)> {
-    let first = post.entries.first().zip(Post::audience_in(&post.subject).and_then(|audience| audience.exclusions));
+    let first =
+        post.entries.first().zip(Post::restriction_in(&post.subject).and_then(|restriction| restriction.exclusions));
     first.into_iter().chain(post.revisions.iter().filter_map(|known| Some((&known.entry, known.change.exclusions?))))
 }
 

@@ -15,7 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::poll::Poll;
-use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostExtension, PostId, Presentation};
+use gaggle_protocol::model::posts::post::{Change, Post, PostExtension, PostId, Presentation, Restriction};
 use gaggle_protocol::model::remote::Federated;
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::Part;
@@ -86,25 +86,25 @@ pub fn key(author: UserId, at: Timestamp) -> Vec<u8> {
 pub(crate) fn request(rows: &dyn Rows, post: &PostId) -> Option<RequestRow<Payload>> {
     let mut row = RequestRow::<Payload>::get(rows, post.author, &post.request).filter(|row| row.kind == Kind::Post)?;
     if row.entries.is_empty()
-        && let Some(audience) = row.revisions.iter().find_map(|known| known.change.audience.as_deref())
+        && let Some(restriction) = row.revisions.iter().find_map(|known| known.change.restriction.as_deref())
     {
-        row.subject = tagged::encode(audience);
+        row.subject = tagged::encode(restriction);
     }
     Some(row)
 }
 
-/// The audience of a post, also of a deleted one; `None` if it is unrestricted or unknown.
-pub(crate) fn audience(rows: &dyn Rows, post: &PostId) -> Option<Audience> {
-    audience_of(&request(rows, post)?)
+/// The restriction of a post, also of a deleted one; `None` if it is unrestricted or unknown.
+pub(crate) fn restriction(rows: &dyn Rows, post: &PostId) -> Option<Restriction> {
+    restriction_of(&request(rows, post)?)
 }
 
-/// The audience of the post of a request. Unlike its subject, this includes the guests.
-pub(crate) fn audience_of(row: &RequestRow<Payload>) -> Option<Audience> {
-    let mut audience = Post::audience_in(&row.subject)?;
+/// The restriction of the post of a request. Unlike its subject, this includes the guests.
+pub(crate) fn restriction_of(row: &RequestRow<Payload>) -> Option<Restriction> {
+    let mut restriction = Post::restriction_in(&row.subject)?;
     for notified in row.distinct_revisions().filter_map(|known| known.change.notifies.as_ref()) {
-        audience.invite(notified);
+        restriction.invite(notified);
     }
-    Some(audience)
+    Some(restriction)
 }
 
 /// Whether a post is for members only, or was until its deletion.
@@ -117,11 +117,11 @@ pub(crate) fn is_for_members(rows: &dyn Rows, post: &PostId) -> bool {
     }
 }
 
-/// The audience of the parent of a reply. A restricted parent that retention has forgotten has an audience of nobody.
-pub(crate) fn parent_audience(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Audience> {
+/// The restriction of the parent of a reply. A restricted parent that retention has forgotten admits nobody.
+pub(crate) fn parent_restriction(rows: &dyn Rows, parent: &PostId, reply: &PostExtension) -> Option<Restriction> {
     match request(rows, parent) {
-        Some(request) => audience_of(&request),
-        None => reply.has_restricted_parent.map(|_| Audience::NOBODY),
+        Some(request) => restriction_of(&request),
+        None => reply.has_restricted_parent.map(|_| Restriction::NOBODY),
     }
 }
 
@@ -147,12 +147,12 @@ pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     topics.extend(post.extension.created.map(|_| Topic::Imported(author)));
     topics.extend(post.extension.members_only.map(|_| Topic::MembersOnly(author)));
     topics.extend(post.extension.former.map(Topic::Uri));
-    match &post.extension.audience {
+    match &post.extension.restriction {
         None => topics.extend(named(post).take(limits::POST_TOPICS_MAX)),
-        Some(audience) => {
-            topics.extend(audience.named().map(Topic::Inbox));
-            if let Some(conversation) = audience.conversation(author) {
-                topics.extend(audience.recipients.iter().copied().chain([author]).map(Topic::Direct));
+        Some(restriction) => {
+            topics.extend(restriction.named().map(Topic::Inbox));
+            if let Some(conversation) = restriction.conversation(author) {
+                topics.extend(restriction.recipients.iter().copied().chain([author]).map(Topic::Direct));
                 topics.push(Topic::Conversation(conversation));
             }
         }
@@ -160,7 +160,7 @@ pub(crate) fn topics(author: UserId, post: &Post) -> Vec<Topic> {
     if let Some(Federated { mentions, remote: Some(remote), .. }) = post.extension.federated.as_deref() {
         topics.extend([Topic::Remote, Topic::Uri(remote.key)]);
         topics.extend(remote.missing_parent.filter(|_| post.reply_to.is_none()).map(Topic::Orphans));
-        topics.extend(mentions.iter().copied().filter(|_| post.extension.audience.is_none()).map(Topic::Inbox));
+        topics.extend(mentions.iter().copied().filter(|_| post.extension.restriction.is_none()).map(Topic::Inbox));
     }
     if let Some(parent) = &post.reply_to {
         topics.extend((parent.author != author).then_some(Topic::Inbox(parent.author)));
@@ -280,7 +280,7 @@ pub(crate) fn remote_count(rows: &dyn Rows) -> u64 {
 /// Keeps the local tallies of restricted and remote posts, so that the site's total can omit them without a scan.
 pub(super) fn count(rows: &mut Digested<'_>, payload: &Payload, change: i64) {
     let Payload::Post(Post { extension, .. }) = payload else { return };
-    let is_restricted = extension.audience.is_some() || extension.members_only.is_some();
+    let is_restricted = extension.restriction.is_some() || extension.members_only.is_some();
     let remote = extension.is_remote().then_some(REMOTE[usize::from(is_restricted)]);
     for key in is_restricted.then_some(RESTRICTED).into_iter().chain(remote) {
         rows.put(Table::Meta, key, &rows::encode(&tally(rows, key).saturating_add_signed(change)));

@@ -136,7 +136,7 @@ impl payload::Payload for Payload {
             }
             Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
                 .and(revision.change.check())
-                .and(revision.change.audience.iter().try_for_each(|audience| audience.check(user))),
+                .and(revision.change.restriction.iter().try_for_each(|restriction| restriction.check(user))),
             _ => unknown_variant(),
         }
     }

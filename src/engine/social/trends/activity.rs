@@ -41,7 +41,7 @@ fn add_scanned(view: View<'_>, activity: &mut [Activity], current: u16) {
         let Some(item) = view.item(Table::Posts, key, value) else { return Walk::On };
         let Some(week) = activity.get_mut(age(item.timestamp.hlc)) else { return Walk::Stop };
         if let Some(row) =
-            PostRow::decode(value).filter(|row| row.extension.audience.is_none() && !row.extension.is_remote())
+            PostRow::decode(value).filter(|row| row.extension.restriction.is_none() && !row.extension.is_remote())
             && !hidden.has_post(&PostId { author: item.user, request: row.cause.request })
         {
             week.posts += 1;

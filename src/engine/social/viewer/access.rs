@@ -23,7 +23,9 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::poll::Vote;
 use gaggle_protocol::model::posts::post::Post;
-use gaggle_protocol::model::posts::post::{Audience, ConversationId, PostExtension, PostId, Presentation, Visibility};
+use gaggle_protocol::model::posts::post::{
+    ConversationId, PostExtension, PostId, Presentation, Restriction, Visibility,
+};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::Scope;
@@ -95,7 +97,7 @@ impl<'a> Viewer<'a> {
         Self { admitted: admitted.into(), ..Self::new(view, UserId::NOBODY, Scope::Unrestricted) }
     }
 
-    /// Which of the posts without an audience it may see.
+    /// Which of the unrestricted posts it may see.
     pub(crate) fn admitted(&self) -> Admitted {
         *self.admitted.get_or_init(|| match (self.is_moderating, self.scope) {
             (true, Scope::All) => Admitted::Member,
@@ -129,10 +131,10 @@ impl<'a> Viewer<'a> {
     }
 
     /// Whether the host has the blocks, unfollows and locks that preceded a post, as far as they concern the viewer.
-    fn has_exclusions(&self, author: UserId, audience: &Audience) -> bool {
-        let role = if audience.named().any(|user| user == self.user) { Role::Recipient } else { Role::Follower };
+    fn has_exclusions(&self, author: UserId, restriction: &Restriction) -> bool {
+        let role = if restriction.named().any(|user| user == self.user) { Role::Recipient } else { Role::Follower };
         let check = |&(root, role): &_| exclusions::are_stored(self.view.rows, author, root, self.user, role);
-        audience.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry((root, role)).or_insert_with_key(check))
+        restriction.exclusions.is_none_or(|root| *self.trees.borrow_mut().entry((root, role)).or_insert_with_key(check))
     }
 
     /// Rejects a read that would move a cursor past a post whose exclusions an unfinished snapshot has yet to bring (P8).
@@ -142,20 +144,20 @@ impl<'a> Viewer<'a> {
         if is_waiting { Err(error()) } else { Ok(()) }
     }
 
-    /// Whether the viewer may know that a post with this audience exists.
-    pub(crate) fn may_know(&self, author: UserId, audience: Option<&Audience>) -> bool {
-        let Some(audience) = audience else { return true };
+    /// Whether the viewer may know that a post with this restriction exists.
+    pub(crate) fn may_know(&self, author: UserId, restriction: Option<&Restriction>) -> bool {
+        let Some(restriction) = restriction else { return true };
         let is_member = || {
-            audience.named().any(|user| user == self.user)
-                || (audience.visibility == Visibility::Private && self.follows(author))
+            restriction.named().any(|user| user == self.user)
+                || (restriction.visibility == Visibility::Private && self.follows(author))
         };
         self.scope == Scope::All
-            && (self.is_moderating || author == self.user || (is_member() && self.has_exclusions(author, audience)))
+            && (self.is_moderating || author == self.user || (is_member() && self.has_exclusions(author, restriction)))
     }
 
     /// [`Self::may_know`] for a post by its id, also a deleted one.
     pub(crate) fn may_know_post(&self, post: &PostId) -> bool {
-        self.may_know(post.author, posts::audience(self.view.rows, post).as_ref()) && self.admits_post(post)
+        self.may_know(post.author, posts::restriction(self.view.rows, post).as_ref()) && self.admits_post(post)
     }
 
     /// [`Self::may_know_post`], but false for a post that this host lacks or has forgotten: it may have been restricted.
@@ -168,7 +170,7 @@ impl<'a> Viewer<'a> {
         if post.subject.is_empty() {
             return self.admits_item(post);
         }
-        self.may_know(post.user, Post::audience_in(&post.subject).as_ref())
+        self.may_know(post.user, Post::restriction_in(&post.subject).as_ref())
             || (names::is_remote(self.view.rows, post.user)
                 && post.row(self.view.rows).is_some()
                 && self.may_know_item(post))
@@ -176,7 +178,7 @@ impl<'a> Viewer<'a> {
 
     /// [`Self::may_know`] for the parent of a reply.
     pub(crate) fn may_know_parent(&self, parent: &PostId, reply: &PostExtension) -> bool {
-        self.may_know(parent.author, posts::parent_audience(self.view.rows, parent, reply).as_ref())
+        self.may_know(parent.author, posts::parent_restriction(self.view.rows, parent, reply).as_ref())
             && self.admits_post(parent)
     }
 
@@ -191,7 +193,8 @@ impl<'a> Viewer<'a> {
         }
         let Some(row) = item.row(rows) else { return true };
         if item.kind == Kind::Post {
-            return PostRow::decode(&row).is_some_and(|row| self.may_know(item.user, row.extension.audience.as_ref()));
+            return PostRow::decode(&row)
+                .is_some_and(|row| self.may_know(item.user, row.extension.restriction.as_ref()));
         }
         let key = rows::decode::<RecordRow>(&row).map(|row| row.record.key);
         !matches!(key, Some(RecordKey::Post(post)) if !self.may_know_post(&post))
@@ -206,9 +209,9 @@ impl<'a> Viewer<'a> {
         record.is_none_or(|row| self.may_know_boost(item.user, &row.record.key))
     }
 
-    /// Whether the viewer may read a post with this audience.
-    pub(crate) fn may_read(&self, author: UserId, audience: Option<&Audience>) -> bool {
-        self.may_know(author, audience) && !self.is_blocked_by(author)
+    /// Whether the viewer may read a post with this restriction.
+    pub(crate) fn may_read(&self, author: UserId, restriction: Option<&Restriction>) -> bool {
+        self.may_know(author, restriction) && !self.is_blocked_by(author)
     }
 
     /// [`Self::may_read`] for a rendered post, which may be a followers-only boost.
@@ -219,7 +222,7 @@ impl<'a> Viewer<'a> {
             !needs_check
                 || names::resolve_name(self.view.rows, name).is_some_and(|by| self.may_see_boost(by, visibility))
         };
-        self.may_read(details.user, details.audience.as_ref())
+        self.may_read(details.user, details.restriction.as_ref())
             && self.admits(details.user, details.presentation.as_deref(), details.members_only)
             && details.boosted_by.as_ref().is_none_or(shows_boost)
     }

@@ -8,7 +8,7 @@ use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::query::Scope;
 
-/// Which of the posts without an audience a reader may see.
+/// Which of the unrestricted posts a reader may see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Admitted {
     Member,

@@ -102,17 +102,17 @@ pub(super) fn of_quote(rows: &dyn Rows, quote: &PostView, quoted: &PostId) -> Co
 
 /// Whether a post is restricted, and may have readers at other servers.
 fn is_restricted_elsewhere(rows: &dyn Rows, post: &PostView) -> bool {
-    post.details.audience.as_ref().is_some_and(|audience| {
-        audience.visibility == Visibility::Private || audience.named().any(|user| names::is_remote(rows, user))
+    post.details.restriction.as_ref().is_some_and(|restriction| {
+        restriction.visibility == Visibility::Private || restriction.named().any(|user| names::is_remote(rows, user))
     })
 }
 
 /// Whether a post was meant for an account when it was written. A request shows the quote, so no other account gets one.
 fn could_read(rows: &dyn Rows, user: UserId, post: &PostView) -> bool {
-    let Some(audience) = &post.details.audience else { return true };
+    let Some(restriction) = &post.details.restriction else { return true };
     let followed_since = Follows::new(View::of_all(rows)).since(user, post.details.user);
-    audience.named().any(|named| named == user)
-        || (audience.visibility == Visibility::Private
+    restriction.named().any(|named| named == user)
+        || (restriction.visibility == Visibility::Private
             && followed_since.is_some_and(|since| since.hlc < post.details.created))
 }
 

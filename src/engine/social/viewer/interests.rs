@@ -132,7 +132,7 @@ impl<'a> Interests<'a> {
     /// Whether the user has followed a hashtag of a post since before it was written. Whom it replies to is then irrelevant.
     fn follows_tag_of(&self, post: &PostView) -> bool {
         let rows = self.view.rows;
-        if post.details.audience.is_some() || !self.view.has_written(self.user, Collection::FollowTag) {
+        if post.details.restriction.is_some() || !self.view.has_written(self.user, Collection::FollowTag) {
             return false;
         }
         let found = posts::find(rows, &post.post_id());

@@ -1,6 +1,6 @@
 //! What is kept from readers who are no members: posts for members only, and those that an author hides from visitors.
 //!
-//! Such posts have no audience, so members find them in every list and count. Whoever else reads is checked here. A site
+//! Such posts have no restriction, so members find them in every list and count. Whoever else reads is checked here. A site
 //! that has none of them pays two lookups for each anonymous read.
 
 use super::access::Viewer;
@@ -34,7 +34,7 @@ fn unlisted() -> Presentation {
 }
 
 impl Viewer<'_> {
-    /// Whether it may see a post without an audience, which has these display options and this mark.
+    /// Whether it may see an unrestricted post, which has these display options and this mark.
     pub(crate) fn admits(&self, author: UserId, options: Option<&Presentation>, members_only: Option<bool>) -> bool {
         match self.admitted() {
             Admitted::Member => true,

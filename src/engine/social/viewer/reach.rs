@@ -160,8 +160,8 @@ fn is_exempt(viewer: &Viewer<'_>, post: &PostDetails) -> bool {
     };
     (is_staff && !moderation::is_silenced(view.rows, post.user))
         || post
-            .audience
+            .restriction
             .as_ref()
-            .and_then(|audience| audience.conversation(post.user))
+            .and_then(|restriction| restriction.conversation(post.user))
             .is_some_and(|id| was_read(id) || has_written(id))
 }

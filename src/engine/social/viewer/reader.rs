@@ -87,9 +87,9 @@ impl<'a> Reader<'a> {
             return None;
         }
         if item.kind == Kind::Post
-            && let Some(audience) = Post::audience_in(&item.subject)
+            && let Some(restriction) = Post::restriction_in(&item.subject)
             && (!self.viewer.may_know_listed(item)
-                || (matches!(self.filter, Filter::List(_)) && audience.visibility == Visibility::Direct))
+                || (matches!(self.filter, Filter::List(_)) && restriction.visibility == Visibility::Direct))
         {
             return None;
         }

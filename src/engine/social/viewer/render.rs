@@ -27,7 +27,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::poll::PollView;
-use gaggle_protocol::model::posts::post::{Audience, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{PostId, Restriction, Visibility};
 use gaggle_protocol::model::posts::preview::link_of;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
 use gaggle_protocol::model::record::RecordKey;
@@ -44,10 +44,10 @@ impl Viewer<'_> {
     }
 
     /// The post, if the viewer may read it. It names its parent only if the viewer may know of that.
-    pub(crate) fn reveal(&self, Rendered { mut post, parent_audience, quoted }: Rendered) -> Option<PostView> {
+    pub(crate) fn reveal(&self, Rendered { mut post, parent_restriction, quoted }: Rendered) -> Option<PostView> {
         let details = &mut post.details;
         let is_known =
-            |parent: &PostId| self.may_know(parent.author, parent_audience.as_ref()) && self.admits_post(parent);
+            |parent: &PostId| self.may_know(parent.author, parent_restriction.as_ref()) && self.admits_post(parent);
         if details.reply_to.take_if(|parent| !is_known(parent)).is_some() {
             details.reply_to_created = None;
         }
@@ -80,7 +80,7 @@ impl Viewer<'_> {
     /// Whether the viewer may read a post. Removes the root of its exclusions, which would reveal when its author blocks.
     fn admit(&self, details: &mut PostDetails) -> bool {
         let may_read = self.may_see(details);
-        details.audience.iter_mut().for_each(|audience| audience.exclusions = None);
+        details.restriction.iter_mut().for_each(|restriction| restriction.exclusions = None);
         details.app.take_if(|_| details.user != self.user);
         may_read
     }
@@ -181,7 +181,7 @@ impl<'a> Renderer<'a> {
             details.boosted_by = Some(self.name(item.user));
             let chosen = remote::value(rows, item.user, Collection::BoostVisibility, &record.key).into_text();
             let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
-            details.boost_visibility = chosen.filter(|_| details.audience.is_none());
+            details.boost_visibility = chosen.filter(|_| details.restriction.is_none());
         }
         Some(post)
     }
@@ -216,7 +216,7 @@ impl<'a> Renderer<'a> {
             edited: cause.revised.then(edited).flatten(),
             reply_to,
             presentation,
-            audience: extension.audience,
+            restriction: extension.restriction,
             attachments: extension.attachments,
             syntax: extension.syntax.map(|syntax| syntax.min(Syntax::SecondWithHyphens)),
             markup: extension.markup,
@@ -267,8 +267,8 @@ impl<'a> Renderer<'a> {
             let is_shown = add_consent(view.rows, &mut post, &quoted.0);
             is_shown.then(|| Box::new(self.with_quotes(quoted, depth - 1)))
         });
-        let parent_audience = self.add_counts_and_parent(&mut post);
-        Rendered { post, parent_audience, quoted }
+        let parent_restriction = self.add_counts_and_parent(&mut post);
+        Rendered { post, parent_restriction, quoted }
     }
 
     /// Adds what cluster version 7 introduced: poll results, the quote policy and the link preview.
@@ -295,14 +295,14 @@ impl<'a> Renderer<'a> {
         if let Some(content) = details.federated.as_mut().and_then(|federated| federated.remote.as_mut()) {
             embeds::mark_loops(rows, &id, &mut content.media);
         }
-        details.quote_policy = Some(match details.audience {
+        details.quote_policy = Some(match details.restriction {
             Some(_) => QuotePolicy::Nobody,
             None => embeds::quote_policy(rows, &id, details.quote_policy),
         });
     }
 
     /// Adds the counts and the timestamp of the parent. Returns the parent's audience.
-    fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Audience> {
+    fn add_counts_and_parent(&mut self, post: &mut PostView) -> Option<Restriction> {
         let rows = self.view.rows;
         let hidden = &self.hidden;
         let PostCounts { likes, boosts, replies, quotes } =
@@ -322,10 +322,10 @@ impl<'a> Renderer<'a> {
             let item = Item::of_request(parent.author, &parent.request, &request);
             let item = item.filter(|item| item.row(rows).is_some() && !hidden.has_post(parent));
             post.details.reply_to_created = item.and_then(|_| given_id::among(rows, parent, &request.entries));
-            posts::audience_of(&request)
+            posts::restriction_of(&request)
         } else {
             let reply = posts::find(rows, &post.post_id());
-            reply.and_then(|(_, row)| posts::parent_audience(rows, parent, &PostRow::decode(&row)?.extension))
+            reply.and_then(|(_, row)| posts::parent_restriction(rows, parent, &PostRow::decode(&row)?.extension))
         }
     }
 }

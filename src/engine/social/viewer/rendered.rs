@@ -4,7 +4,7 @@ use crate::replica::keys::Timestamp;
 use crate::replica::memo::Cached;
 use gaggle_base::id::Seq;
 use gaggle_base::time::Hlc;
-use gaggle_protocol::model::posts::post::{Audience, PostId};
+use gaggle_protocol::model::posts::post::{PostId, Restriction};
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
 
 /// The approximate size of the names and ids in a post.
@@ -14,8 +14,8 @@ const NAMES_BYTES: usize = 128;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rendered {
     pub(super) post: PostView,
-    /// The audience of the post that it replies to.
-    pub(super) parent_audience: Option<Audience>,
+    /// The restriction of the post that it replies to.
+    pub(super) parent_restriction: Option<Restriction>,
     /// The post that it quotes, unless that is gone or revoked.
     pub(super) quoted: Option<Box<Self>>,
 }

@@ -37,7 +37,7 @@ pub(super) fn of(view: View<'_>, newcomers: &Newcomers<'_>, (at, author): Member
         return None;
     }
     let addressed = addressed(view.rows, author, post);
-    let is_flood = addressed.is_empty() && !is_remote && post.extension.audience.is_none();
+    let is_flood = addressed.is_empty() && !is_remote && post.extension.restriction.is_none();
     let features = (is_flood || !addressed.is_empty()).then(|| features(view.rows, author, post));
     let features = features.filter(|features| !features.is_empty())?;
     let unasking = addressed.into_iter().filter(|user| !has_asked(view, *user, (at, author), post));

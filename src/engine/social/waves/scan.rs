@@ -87,7 +87,7 @@ fn shared_in(view: View<'_>, newcomers: &Newcomers<'_>, entry: &Entry) -> Vec<u3
     let Payload::Post(post) = &entry.payload else { return Vec::new() };
     let has_payload = post.text.as_str().contains("://") || post.extension.attachments.is_some();
     if !has_payload
-        || post.extension.audience.is_some()
+        || post.extension.restriction.is_some()
         || post.extension.is_remote()
         || !newcomers.is_established(entry.user)
     {

@@ -10,7 +10,7 @@ use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{
-    Audience, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Visibility,
+    ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Restriction, Visibility,
 };
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
@@ -47,8 +47,8 @@ fn presentation() -> Box<Presentation> {
     Box::new(Presentation { warning: Some(text()), sensitive: true, unlisted: false, language })
 }
 
-fn audience() -> Audience {
-    Audience::from_parts(Visibility::Direct, vec![UserId([9; 16])])
+fn restriction() -> Restriction {
+    Restriction::from_parts(Visibility::Direct, vec![UserId([9; 16])])
 }
 
 /// Numbers the samples of one kind. New ones go to the end of a list.
@@ -142,7 +142,7 @@ pub(super) fn post_view() -> PostView {
         replies: 3,
         marks: vec![Collection::Like],
         presentation: Some(presentation()),
-        audience: Some(audience()),
+        restriction: Some(restriction()),
         recipient_names: vec!["cat".into()],
         attachments: None,
         ..PostDetails::default()
@@ -159,7 +159,7 @@ pub(super) fn notification() -> Notification {
 }
 
 fn restricted_post() -> Payload {
-    let extension = build!(PostExtension { audience: Some(audience()), ..PostExtension::default() });
+    let extension = build!(PostExtension { restriction: Some(restriction()), ..PostExtension::default() });
     Payload::Post(build!(Post {
         reply_to: Some(post_id()),
         presentation: Some(presentation()),

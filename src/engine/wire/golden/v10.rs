@@ -13,7 +13,7 @@ use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::posts::exclusion::{Exclusion, ExclusionKind, ExclusionNode};
-use gaggle_protocol::model::posts::post::{Audience, Change};
+use gaggle_protocol::model::posts::post::{Change, Restriction};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::query::Query;
 
@@ -62,9 +62,15 @@ fn version_10_messages_have_their_golden_bytes() {
             Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true, is_unfilled: None })),
         ),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
-        sample("Change.audience", build!(Change { audience: Some(Box::new(Audience::NOBODY)), ..Change::default() })),
+        sample(
+            "Change.audience",
+            build!(Change { restriction: Some(Box::new(Restriction::NOBODY)), ..Change::default() }),
+        ),
         sample("Change.exclusions", build!(Change { exclusions: Some(user()), ..Change::default() })),
-        sample("Audience.exclusions", Value::of(&build!(Audience { exclusions: Some(user()), ..Audience::NOBODY }))),
+        sample(
+            "Audience.exclusions",
+            Value::of(&build!(Restriction { exclusions: Some(user()), ..Restriction::NOBODY })),
+        ),
         sample("Exclusions", (Collection::Exclusions, Value::of(&exclusion_node()))),
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),

@@ -9,7 +9,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, FederationQuery, Forward, Received};
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::posts::app::PostApp;
-use gaggle_protocol::model::posts::post::{Audience, NewPost, PostExtension};
+use gaggle_protocol::model::posts::post::{NewPost, PostExtension, Restriction};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::remote::{RemoteDetails, RemoteProfile};
 use gaggle_protocol::model::requests::accounts::Accounts;
@@ -23,7 +23,7 @@ use gaggle_protocol::model::users::preferences::Defaults;
 #[test]
 fn forwarding_and_audiences_have_their_golden_bytes() {
     let forward = Forward { post: post_id(), is_delete: false, updated: Some(Wall(1)) };
-    let audience = Some(build!(Audience { guests: Some(vec![user()]), ..Audience::NOBODY }));
+    let restriction = Some(build!(Restriction { guests: Some(vec![user()]), ..Restriction::NOBODY }));
     let app = Some(Box::new(PostApp::new("toot", Some("https://a"))));
     let details = Some(RemoteDetails { hides_follows: Some(true), ..RemoteDetails::default() });
     let samples = vec![
@@ -33,7 +33,7 @@ fn forwarding_and_audiences_have_their_golden_bytes() {
         sample("Query.ReaderAtServer", Value::of(&FederationQuery::ReaderAtServer(user(), post_id()))),
         sample("Received.UnlistedBoost", Value::of(&Received::UnlistedBoost("https://b".into(), post_id()))),
         sample("Task.Refetch", Value::of(&Task::Refetch(post_id(), Some(Wall(2)), Wall(3)))),
-        sample("PostExtension", Value::of(&build!(PostExtension { audience, app, ..PostExtension::default() }))),
+        sample("PostExtension", Value::of(&build!(PostExtension { restriction, app, ..PostExtension::default() }))),
         sample(
             "RemoteProfile",
             Value::of(&RemoteProfile { details, delivered: Some(Wall(4)), ..RemoteProfile::default() }),

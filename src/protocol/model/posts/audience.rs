@@ -73,7 +73,7 @@ impl FromStr for Visibility {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
 #[non_exhaustive]
-pub struct Audience {
+pub struct Restriction {
     /// [`Visibility::Private`] or [`Visibility::Direct`].
     #[n(0)]
     pub visibility: Visibility,
@@ -91,8 +91,8 @@ pub struct Audience {
     pub guests: Option<Vec<UserId>>,
 }
 
-impl Audience {
-    /// The audience that is assumed when the real one is unknown: only the author.
+impl Restriction {
+    /// The restriction that is assumed when the real one is unknown: only the author.
     #[doc(hidden)]
     pub const NOBODY: Self =
         Self { visibility: Visibility::Direct, recipients: Vec::new(), exclusions: None, guests: None };
@@ -114,13 +114,13 @@ impl Audience {
         }
     }
 
-    /// The conversation of a direct message with this audience: the hash of the set of participants.
+    /// The conversation of a direct message with this restriction: the hash of the set of participants.
     pub fn conversation(&self, author: UserId) -> Option<ConversationId> {
         let participants = self.recipients.iter().copied().chain([author]);
         (self.visibility == Visibility::Direct).then(|| ConversationId::of(participants))
     }
 
-    /// Rejects an audience that admission never creates.
+    /// Rejects a restriction that admission never creates.
     #[doc(hidden)]
     pub fn check(&self, author: UserId) -> Result<(), &'static str> {
         let is_valid = self.visibility.is_restricted()

@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::app::PostApp;
-pub use super::audience::{Audience, Visibility};
+pub use super::audience::{Restriction, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
 use super::quote::QuotePolicy;
@@ -76,11 +76,11 @@ pub struct Presentation {
 positional!(PostId, Presentation);
 
 impl Visibility {
-    /// The visibility of a post with this audience and these display options.
+    /// The visibility of a post with this restriction and these display options.
     #[doc(hidden)]
-    pub fn of(audience: Option<&Audience>, presentation: Option<&Presentation>) -> Self {
-        match audience {
-            Some(audience) => audience.visibility,
+    pub fn of(restriction: Option<&Restriction>, presentation: Option<&Presentation>) -> Self {
+        match restriction {
+            Some(restriction) => restriction.visibility,
             None if presentation.is_some_and(|options| options.unlisted) => Self::Unlisted,
             None => Self::Public,
         }
@@ -210,7 +210,7 @@ pub struct Post {
 pub struct PostExtension {
     /// Who may read the post; `None` if everybody may.
     #[n(0)]
-    pub audience: Option<Audience>,
+    pub restriction: Option<Restriction>,
     /// Set if the post replies to a restricted one. That still hides the parent's id after retention has forgotten it.
     #[n(1)]
     pub has_restricted_parent: Option<bool>,
@@ -280,7 +280,7 @@ impl PostExtension {
     /// The cluster version since which every process understands the fields that are set.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        let has_exclusions = self.audience.as_ref().is_some_and(|audience| audience.exclusions.is_some());
+        let has_exclusions = self.restriction.as_ref().is_some_and(|restriction| restriction.exclusions.is_some());
         let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
         let is_new = self.markup.is_some()
             || self.members_only.is_some()
@@ -303,21 +303,21 @@ impl PostExtension {
 impl Post {
     /// Who may read it.
     pub fn visibility(&self) -> Visibility {
-        Visibility::of(self.extension.audience.as_ref(), self.presentation.as_deref())
+        Visibility::of(self.extension.restriction.as_ref(), self.presentation.as_deref())
     }
 
-    /// The audience as the subject of the post's request and index rows; empty if everybody may read the post.
+    /// The restriction as the subject of the post's request and index rows; empty if everybody may read the post.
     ///
     /// The subject outlives a delete, so a stream can still decide who may learn of that.
     #[doc(hidden)]
     pub fn subject(&self) -> Vec<u8> {
-        self.extension.audience.as_ref().map(tagged::encode).unwrap_or_default()
+        self.extension.restriction.as_ref().map(tagged::encode).unwrap_or_default()
     }
 
-    /// The inverse of [`Self::subject`]. Unreadable bytes give an audience of nobody.
+    /// The inverse of [`Self::subject`]. Unreadable bytes admit nobody.
     #[doc(hidden)]
-    pub fn audience_in(subject: &[u8]) -> Option<Audience> {
-        (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Audience::NOBODY))
+    pub fn restriction_in(subject: &[u8]) -> Option<Restriction> {
+        (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Restriction::NOBODY))
     }
 
     /// Its text, with the rules by which that is parsed.
@@ -349,22 +349,23 @@ impl Post {
         if self.is_long() {
             check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
         }
-        let PostExtension { attachments, poll, audience, markup, .. } = &self.extension;
+        let PostExtension { attachments, poll, restriction, markup, .. } = &self.extension;
         check_markup(&self.text, self.presentation.as_deref(), markup.as_deref())?;
         poll.as_deref().map_or(Ok(()), Poll::check)?;
         attachment::check_all(attachments.as_deref().unwrap_or_default())?;
-        audience.as_ref().map_or(Ok(()), |audience| audience.check(author))
+        restriction.as_ref().map_or(Ok(()), |restriction| restriction.check(author))
     }
 
     /// Whether a process before version 16 rejects it for its size.
     #[doc(hidden)]
     pub fn is_large(&self) -> bool {
-        let PostExtension { attachments, poll, quote, audience, .. } = &self.extension;
+        let PostExtension { attachments, poll, quote, restriction, .. } = &self.extension;
         let texts = text_bytes(&self.text, self.presentation.as_deref());
         if texts > limits::TEXT_BYTES_MAX {
             return true;
         }
-        let recipients = audience.as_ref().map_or(0, |audience| audience.recipients.len()) * (size_of::<UserId>() + 1);
+        let recipients =
+            restriction.as_ref().map_or(0, |restriction| restriction.recipients.len()) * (size_of::<UserId>() + 1);
         let embeds = poll.as_deref().map_or(0, Poll::content_bytes) + quote.as_ref().map_or(0, |id| id.key().len());
         (attachments.is_some() || poll.is_some())
             && attachment::are_large(attachments.as_deref().unwrap_or_default(), texts + recipients + embeds)
@@ -389,8 +390,8 @@ impl Post {
             }
             return self;
         }
-        if let Some((audience, notified)) = self.extension.audience.as_mut().zip(change.notifies.as_ref()) {
-            audience.invite(notified);
+        if let Some((restriction, notified)) = self.extension.restriction.as_mut().zip(change.notifies.as_ref()) {
+            restriction.invite(notified);
         }
         // Two hosts may have stored the edits of a remote post in the wrong order.
         let versions = change.federated.as_deref().zip(self.extension.federated.as_deref());
@@ -406,8 +407,8 @@ impl Post {
         if let Some(poll) = &change.poll {
             self.extension.poll = (!poll.options.is_empty()).then(|| poll.clone());
         }
-        if let Some(audience) = &mut self.extension.audience {
-            audience.exclusions = change.exclusions.or(audience.exclusions);
+        if let Some(restriction) = &mut self.extension.restriction {
+            restriction.exclusions = change.exclusions.or(restriction.exclusions);
         }
         self.extension.syntax = change.syntax;
         self.extension.markup.clone_from(&change.markup);
@@ -488,7 +489,7 @@ pub struct Change {
     #[doc(hidden)]
     pub syntax: Option<Syntax>,
     /// The accounts that the new text mentions, and that no earlier version has notified. Of a restricted post, they
-    /// are the [guests](Audience::guests), which its delete names again.
+    /// are the [guests](Restriction::guests), which its delete names again.
     #[n(21)]
     #[doc(hidden)]
     pub notifies: Option<Vec<UserId>>,
@@ -499,7 +500,7 @@ pub struct Change {
     /// Who may know of a restricted post that was imported only as its delete. Since version 10.
     #[n(190)]
     #[doc(hidden)]
-    pub audience: Option<Box<Audience>>,
+    pub restriction: Option<Box<Restriction>>,
     /// The root of the author's exclusions at an edit of a restricted post. Since version 10.
     #[n(210)]
     #[doc(hidden)]
@@ -546,7 +547,7 @@ impl Change {
             syntax: None,
             notifies: None,
             parent: None,
-            audience: None,
+            restriction: None,
             exclusions: None,
             federated: self.federated.clone().filter(|federated| federated.remote.is_some()),
             ..self.clone()
@@ -565,7 +566,7 @@ impl Change {
         let is_added = self.syntax.is_some() || self.notifies.is_some() || self.parent.is_some();
         is_added
             || self.needs_version_17()
-            || self.audience.is_some()
+            || self.restriction.is_some()
             || self.exclusions.is_some()
             || self.attachments.is_some()
             || self.poll.is_some()
@@ -587,7 +588,7 @@ impl Change {
         if let Some(federated) = &self.federated {
             return federated.since();
         }
-        if self.audience.is_some() || self.exclusions.is_some() {
+        if self.restriction.is_some() || self.exclusions.is_some() {
             return limits::VERSION_10;
         }
         if self.poll.is_some() {
@@ -666,7 +667,7 @@ struct ReadableChange {
     #[serde(skip)]
     parent: Option<PostId>,
     #[serde(skip)]
-    audience: Option<Box<Audience>>,
+    restriction: Option<Box<Restriction>>,
     #[serde(skip)]
     exclusions: Option<UserId>,
     #[serde(skip)]

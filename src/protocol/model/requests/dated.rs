@@ -26,7 +26,7 @@ pub struct Dated {
     /// The visibility and the recipients of the restricted post that it deletes. Since version 10.
     #[n(190)]
     #[doc(hidden)]
-    pub post_audience: Option<(Visibility, Vec<UserId>)>,
+    pub post_restriction: Option<(Visibility, Vec<UserId>)>,
 }
 
 /// The writes that can be dated. It does not hold an operation, so that a request cannot nest without limit.

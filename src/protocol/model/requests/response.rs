@@ -12,7 +12,7 @@ use crate::model::collection::Collection;
 use crate::model::media::attachment::Attachment;
 use crate::model::posts::app::PostApp;
 use crate::model::posts::poll::PollView;
-use crate::model::posts::post::{Audience, ConversationId, PostId, Presentation, Visibility};
+use crate::model::posts::post::{ConversationId, PostId, Presentation, Restriction, Visibility};
 use crate::model::posts::preview::LinkPreview;
 use crate::model::posts::quote::{QuotePolicy, QuoteState};
 use crate::model::record::{RecordKey, Value};
@@ -80,7 +80,7 @@ pub struct PostDetails {
     /// The name of the account that boosted it. The view's `timestamp` and `seq` are then those of the boost.
     #[n(5)]
     pub boosted_by: Option<String>,
-    /// The visibility that the boost was given, if it differs from the post's. The audience is the same.
+    /// The visibility that the boost was given, if it differs from the post's.
     #[n(30)]
     pub boost_visibility: Option<Visibility>,
     /// The number of likes.
@@ -104,7 +104,7 @@ pub struct PostDetails {
     pub presentation: Option<Box<Presentation>>,
     /// Who may read it; `None` if everybody may.
     #[n(11)]
-    pub audience: Option<Audience>,
+    pub restriction: Option<Restriction>,
     /// The names of the audience's recipients, in the same order.
     #[n(12)]
     pub recipient_names: Vec<String>,
@@ -181,7 +181,7 @@ pub fn shown_text(text: &str, attachments: Option<&[Attachment]>) -> String {
 impl PostDetails {
     /// Who may read the post.
     pub fn visibility(&self) -> Visibility {
-        Visibility::of(self.audience.as_ref(), self.presentation.as_deref())
+        Visibility::of(self.restriction.as_ref(), self.presentation.as_deref())
     }
 
     /// What it has if another server wrote it.
@@ -192,7 +192,7 @@ impl PostDetails {
 
     /// The accounts that a restricted post is addressed to.
     pub fn recipients(&self) -> &[UserId] {
-        self.audience.as_ref().map_or(&[], |audience| &audience.recipients)
+        self.restriction.as_ref().map_or(&[], |restriction| &restriction.recipients)
     }
 
     /// Whether it is a remote reply to another account's post that could not be fetched.
@@ -241,7 +241,7 @@ impl PostView {
 
     /// The conversation that it belongs to, if it is a direct message.
     pub fn conversation(&self) -> Option<ConversationId> {
-        self.details.audience.as_ref()?.conversation(self.details.user)
+        self.details.restriction.as_ref()?.conversation(self.details.user)
     }
 
     /// Its pictures, or its video or audio file.

@@ -191,7 +191,7 @@ pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
 /// Hides a post that its server does not find. For a restricted post, that is the normal response.
 pub(super) fn hide(sender: Sender<'_>, plan: &mut Plan, key: UserId) {
     let id = post_id(sender, key);
-    if posts::audience(sender.view.rows, &id).is_none() {
+    if posts::restriction(sender.view.rows, &id).is_none() {
         update(sender, plan, Collection::Remove, RecordKey::Post(id), Value::On);
     }
 }

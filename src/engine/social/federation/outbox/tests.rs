@@ -27,7 +27,7 @@ fn can_fetch(host: &Host, reader: UserId, post: &PostId) -> bool {
 
 #[test]
 fn a_post_its_edit_and_its_delete_go_only_to_its_audience() {
-    for (visibility, words, audience) in [
+    for (visibility, words, restriction) in [
         (Visibility::Public, "hello", &[EVE][..]),
         (Visibility::Unlisted, "hello @fay@fay.example", &[EVE, FAY]),
         (Visibility::Private, "hello", &[EVE]),
@@ -38,14 +38,14 @@ fn a_post_its_edit_and_its_delete_go_only_to_its_audience() {
         let mut host = connected();
         let post = host.publish(ANN, new_post(visibility, words));
         for reader in [EVE.id(), FAY.id(), UserId::NOBODY] {
-            let may_read = !visibility.is_restricted() || audience.iter().any(|remote| remote.id() == reader);
+            let may_read = !visibility.is_restricted() || restriction.iter().any(|remote| remote.id() == reader);
             assert_eq!(can_fetch(&host, reader, &post), may_read, "{visibility:?} {words}");
         }
         host.run(ANN, Operation::edit(post.clone(), text(&format!("{words} again"))));
         host.run(ANN, Operation::delete(post.clone()));
         let all =
-            [Activity::Create, Activity::Update, Activity::Delete].map(|of| (of(post.clone()), inboxes(audience)));
-        assert_eq!(host.drain(), if audience.is_empty() { &[][..] } else { &all }, "{visibility:?} {words}");
+            [Activity::Create, Activity::Update, Activity::Delete].map(|of| (of(post.clone()), inboxes(restriction)));
+        assert_eq!(host.drain(), if restriction.is_empty() { &[][..] } else { &all }, "{visibility:?} {words}");
     }
 }
 

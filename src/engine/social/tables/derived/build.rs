@@ -137,7 +137,7 @@ pub(crate) fn of_newest_posts<'a>(
     max: usize,
     marks: impl Fn(&PostId) -> [u32; 2],
 ) -> Derived<'a> {
-    let is_unrestricted = |row: Vec<u8>| PostRow::decode(&row).is_some_and(|row| row.extension.audience.is_none());
+    let is_unrestricted = |row: Vec<u8>| PostRow::decode(&row).is_some_and(|row| row.extension.restriction.is_none());
     let newest = keys_in(rows, Table::Posts, (keys::timestamp_of(since).to_vec(), Vec::new()), Direction::Descending);
     for key in newest.filter(|key| rows.get(Table::Posts, key).is_some_and(is_unrestricted)).take(max) {
         let source = Source { table: Table::Posts, key };

@@ -116,20 +116,22 @@ impl Keys {
         if let Some(parent) = &post.reply_to {
             self.push(Index::Replies(parent).key(&[&author.0[..], &keys::timestamp(at)].concat()));
         }
-        let Some(audience) = &post.extension.audience else { return self.add_unrestricted(rows, author, at, post) };
+        let Some(restriction) = &post.extension.restriction else {
+            return self.add_unrestricted(rows, author, at, post);
+        };
         let previous = previous_restriction(rows, author, at);
         let run = |visibility| Index::Runs(author, visibility).dated(at.hlc, author);
         self.actual.extend(previous.is_none().then(|| run(Visibility::Private)));
-        if let Some(conversation) = audience.conversation(author) {
+        if let Some(conversation) = restriction.conversation(author) {
             self.actual.extend((previous != Some(Visibility::Direct)).then(|| run(Visibility::Direct)));
-            for user in audience.recipients.iter().chain([&author]) {
+            for user in restriction.recipients.iter().chain([&author]) {
                 self.push(Index::Conversations(*user).key(&conversation.0.0));
             }
         } else {
             let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
             let is_removed = records::has_owner(rows, Collection::Remove, &id);
             self.push_unless([Index::Account(author).count(Count::PrivatePosts)], || is_removed);
-            for user in &audience.recipients {
+            for user in &restriction.recipients {
                 self.push_unless([Index::AddressedCount(author, *user).key(&[])], || is_removed);
                 self.push(Index::Addressed(author, *user).dated(at.hlc, author));
             }
@@ -252,5 +254,5 @@ fn previous_restriction(rows: &dyn Rows, author: UserId, at: Timestamp) -> Optio
         previous = Item::parse(Table::Topics, key, value).filter(|item| item.kind == Kind::Post);
         Walk::Stop
     });
-    Post::audience_in(&previous?.subject).map(|audience| audience.visibility)
+    Post::restriction_in(&previous?.subject).map(|restriction| restriction.visibility)
 }

@@ -140,7 +140,7 @@ fn raise_newest(rows: &mut dyn RowsMut, author: UserId, at: Hlc) {
 }
 
 fn is_listed(post: &PostExtension) -> bool {
-    !post.is_remote() && post.audience.is_none()
+    !post.is_remote() && post.restriction.is_none()
 }
 
 /// The row in [`Topic::Local`] for a row of Posts.

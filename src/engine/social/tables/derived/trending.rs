@@ -22,7 +22,7 @@ fn may_trend(post: &PostRow<'_>) -> bool {
     let options = post.presentation.as_deref();
     options.is_none_or(|options| !options.sensitive && options.warning.is_none())
         && post.extension.members_only.is_none()
-        && Visibility::of(post.extension.audience.as_ref(), options) == Visibility::Public
+        && Visibility::of(post.extension.restriction.as_ref(), options) == Visibility::Public
 }
 
 /// The hashtags and the link that a post contributes to trends, each by the hash that all its spellings share.

@@ -59,7 +59,7 @@ impl PostView {
         self.without_markup();
         self.keep_start();
         let Self { id, author, timestamp, seq, text, cursor, details } = self;
-        if details.audience.is_some() || details.members_only.is_some() {
+        if details.restriction.is_some() || details.members_only.is_some() {
             return None;
         }
         // A version 1 client knows no attachments, and has never seen an empty text.

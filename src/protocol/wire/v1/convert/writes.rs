@@ -174,7 +174,7 @@ impl Payload {
     pub fn into_v1(self) -> Option<v1::Payload> {
         match self {
             Self::Register(register) => Some(v1::Payload::Register(register)),
-            Self::Post(Post { text, reply_to, presentation, extension }) => (extension.audience.is_none()
+            Self::Post(Post { text, reply_to, presentation, extension }) => (extension.restriction.is_none()
                 && extension.members_only.is_none())
             .then_some(v1::Payload::Post(v1::Post { text, reply_to, presentation })),
             Self::Record(record) => record.into_v1().map(v1::Payload::Set),

@@ -298,7 +298,8 @@ impl Privacy {
         self.timestamps.entry(entry.hlc).or_default().push(id.clone());
         // The other accounts write only public posts.
         let KnownPost { intent, carriers, .. } = self.posts.entry(id).or_default();
-        let recipients = post.extension.audience.iter().flat_map(|audience| audience.recipients.clone()).collect();
+        let recipients =
+            post.extension.restriction.iter().flat_map(|restriction| restriction.recipients.clone()).collect();
         self.tally.restricted += u64::from(carriers.is_empty() && intent.visibility.is_restricted());
         let carrier = Carrier { entry: entry.id, hlc: entry.hlc, recipients };
         let differs = post.visibility() != intent.visibility
