@@ -15,7 +15,10 @@ mod packed;
 mod replication;
 mod text;
 mod v2 {
+    pub(crate) use gaggle_protocol::model::collection::Collection;
     pub(crate) use gaggle_protocol::model::posts::post::{PostId, Visibility};
+    pub(crate) use gaggle_protocol::model::posts::quote::QuotePolicy;
+    pub(crate) use gaggle_protocol::model::users::preferences::WebVisibility;
 }
 
 use std::convert::Infallible as ClientError;

@@ -7,6 +7,7 @@
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
 mod allowance;
+mod choices;
 mod container;
 mod destination;
 mod html;

@@ -1,12 +1,13 @@
 //! The items of `outbox.json` in a Mastodon archive, which are ActivityStreams activities.
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::html;
 use super::items::{list, parse_micros, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
-use super::old_profile::OldProfile;
-use gaggle_client::v2::Visibility;
+use super::old_profile::{Choices, OldProfile};
+use gaggle_client::v2::{Collection, QuotePolicy, Visibility};
 
 /// The file with the posts.
 pub(super) const OUTBOX: &str = "outbox.json";
@@ -58,6 +59,7 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         sensitive: note["sensitive"] == true,
         language: note["contentMap"].as_object().and_then(|by_language| by_language.keys().next().cloned()),
         visibility,
+        quote_policy: quote_policy(activity),
         media: list(&note["attachment"]).iter().map(media).collect(),
         changes,
         uri,
@@ -68,17 +70,27 @@ fn hundredths(coordinate: &Value) -> Option<i8> {
     format!("{:.0}", coordinate.as_f64()?.clamp(-1.0, 1.0) * 100.0).parse().ok()
 }
 
-/// The profile in `actor.json`.
-pub(super) fn profile(actor: &Value) -> OldProfile {
+/// The profile in `actor.json`, with the settings in the `preferences.json` of a Gaggle archive.
+pub(super) fn profile(actor: &Value, preferences: &Value) -> OldProfile {
     let domain = host_of(text(&actor["id"])).unwrap_or_else(|| "unknown.invalid".to_owned());
     let plain = |value: &Value| with_domain(&html::to_text(text(value)), &domain);
     let fields = list(&actor["attachment"]).iter().filter(|field| field["type"] == "PropertyValue");
+    let toggles = [
+        (Collection::SearchOptOut, actor["indexable"] == false),
+        (Collection::NoIndex, preferences["noindex"] == true),
+        (Collection::HiddenFollows, preferences["hide_collections"] == true),
+    ];
     OldProfile {
         display_name: printable(text(&actor["name"])),
         bio: plain(&actor["summary"]),
         fields: fields.map(|field| (printable(text(&field["name"])), plain(&field["value"]))).collect(),
-        is_locked: actor["manuallyApprovesFollowers"] == true,
-        is_unindexed: actor["indexable"] == false,
+        choices: Choices {
+            is_locked: actor["manuallyApprovesFollowers"] == true,
+            toggles: toggles.into_iter().filter_map(|(collection, is_on)| is_on.then_some(collection)).collect(),
+            web_visibility: Deserialize::deserialize(&preferences["web_visibility"]).unwrap_or_default(),
+            visibility: Deserialize::deserialize(&preferences["privacy"]).unwrap_or_default(),
+            quote_policy: Deserialize::deserialize(&preferences["quote_policy"]).unwrap_or_default(),
+        },
         opt_outs: ["discoverable"].into_iter().filter(|key| actor[key] == false).collect(),
         pictures: ["icon", "image"].map(|key| actor[key]["url"].as_str().map(str::to_owned)),
     }
@@ -92,14 +104,28 @@ fn poll_option(option: &Value) -> String {
 fn visibility(activity: &Value) -> Visibility {
     let note = &activity["object"];
     let names = |field: &str, audience: &[&str]| list(&note[field]).iter().any(|to| audience.contains(&text(to)));
-    let followers = format!("{}/followers", note["attributedTo"].as_str().unwrap_or(text(&activity["actor"])));
     if names("to", &PUBLIC) {
         Visibility::Public
     } else if names("cc", &PUBLIC) {
         Visibility::Unlisted
-    } else if names("to", &[followers.as_str()]) {
+    } else if names("to", &[&followers(activity)]) {
         Visibility::Private
     } else {
         Visibility::Direct
+    }
+}
+
+fn followers(activity: &Value) -> String {
+    format!("{}/followers", activity["object"]["attributedTo"].as_str().unwrap_or(text(&activity["actor"])))
+}
+
+fn quote_policy(activity: &Value) -> Option<QuotePolicy> {
+    let approved = list(&activity["object"]["interactionPolicy"].get("canQuote")?["automaticApproval"]);
+    if approved.iter().any(|one| PUBLIC.contains(&text(one))) {
+        None
+    } else if approved.iter().any(|one| text(one) == followers(activity)) {
+        Some(QuotePolicy::Followers)
+    } else {
+        Some(QuotePolicy::Nobody)
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_client::text::{Part, Syntax};
-use gaggle_client::v2::{PostId, Visibility};
+use gaggle_client::v2::{PostId, QuotePolicy, Visibility};
 
 /// A post of an archive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +21,8 @@ pub(super) struct OldPost {
     pub(super) sensitive: bool,
     pub(super) language: Option<String>,
     pub(super) visibility: Visibility,
+    /// Who could quote it, unless everybody could.
+    pub(super) quote_policy: Option<QuotePolicy>,
     pub(super) media: Vec<OldMedia>,
     /// What had to be changed, for the report.
     pub(super) changes: Vec<String>,

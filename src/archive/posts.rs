@@ -50,13 +50,15 @@ pub(super) async fn import(
     })
     .await?;
     *report = read;
-    // Before the posts, because a lock protects those for followers.
+    // Before the posts, because its settings protect them.
+    spool.profile.choices.import(client, &me, report).await?;
+    let me = client.profile(None).await?;
     profile::import(client, &me, &spool.profile, report).await?;
     let archive = Arc::new(Mutex::new(archive));
     let limit = client.post_limit().await?;
     let mut writer = Writer { client, destination, limit, author: me.user, archive, scratch, report };
     writer.set_pictures(&me, &spool.profile).await?;
-    let is_open = !me.locked && !spool.profile.is_locked;
+    let is_open = !me.locked;
     let mut last = 0;
     for place in &spool.places {
         writer.destination.progress(writer.report);
@@ -267,6 +269,7 @@ impl<D: Destination> Writer<'_, D> {
         post.presentation = (presentation != Presentation::default()).then(|| presentation.into());
         post.attachments = (!attachments.is_empty()).then(|| attachments.to_vec());
         post.visibility = Some(old.visibility);
+        post.quote_policy = old.quote_policy;
         post.created = Some(Hlc::at(time));
         match self.client.write(Operation::Post(post)).id(id.request).await {
             // An earlier import's post, which has been deleted since, is acknowledged with its own timestamp.

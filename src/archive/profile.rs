@@ -1,4 +1,4 @@
-//! Imports the profile of an archive. It fills what is empty here, and changes a privacy setting only to the stricter value.
+//! Imports the profile of an archive. It fills what is empty here.
 
 use serde_json::{Map, Value as Json, json};
 
@@ -17,17 +17,8 @@ pub(super) const IMPORTED: &str = "a part of the profile was imported";
 pub(super) const KEPT: &str = "a part of the profile is already set here, and was not replaced";
 pub(super) const LEFT_OUT: &str = "a part of the profile was left out";
 
-/// Writes everything but the pictures.
+/// Writes everything but the choices and the pictures.
 pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, report: &mut Report) -> Result<(), Error> {
-    if old.is_locked && !me.locked {
-        client.write_unless(ErrorCode::AlreadyJoined, Operation::set_own(Collection::Locked, Value::On)).await?;
-        report.note("new followers now need your approval, as on the old site", &me.name);
-    }
-    if old.is_unindexed && me.search_opt_out.is_none() {
-        let op = Operation::set_own(Collection::SearchOptOut, Value::On);
-        let done = if_upgraded(client.write_unless(ErrorCode::AlreadyJoined, op).await)?;
-        report.note(if done.is_some() { IMPORTED } else { LEFT_OUT }, "search opt-out");
-    }
     let mut writes = Vec::new();
     for (part, collection, here, text) in [
         ("display name", Collection::DisplayName, &me.display_name, old.display_name.trim()),

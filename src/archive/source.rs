@@ -71,7 +71,7 @@ impl Source {
             value.unwrap_or_default()
         };
         match self {
-            Self::Mastodon => mastodon::profile(&read("actor.json")),
+            Self::Mastodon => mastodon::profile(&read("actor.json"), &read("preferences.json")),
             Self::Twitter(_) => {
                 let files = ["account.js", "profile.js", "user_details.js"].map(read);
                 twitter::profile(&Vec::from_iter(archive.names()), &files)

@@ -126,3 +126,5 @@ pub const WIDE_LIMITS: u16 = limits::VERSION_17;
 pub const HANDLE_DOMAIN: u16 = limits::VERSION_17;
 /// A site can take another server over, and keep its identities.
 pub const TAKEOVER: u16 = limits::VERSION_17;
+/// A restricted post can be for members only, a boost is one command, and copies of a site say which follows are requests.
+pub const ONE_AUDIENCE: u16 = limits::VERSION_18;

@@ -20,6 +20,7 @@ use gaggle_base::convert;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::admin_model::Sanction;
+use gaggle_client::v2::{Audience, Extent};
 use gaggle_client::v2::{Notification, NotificationKind, PostDetails, PostView, Visibility};
 pub(crate) use gaggle_ops::clock::rfc3339;
 use gaggle_ops::clock::timestamp;
@@ -327,15 +328,22 @@ impl Output {
     /// The mark of a post that is not public. It goes before the colon, where the text cannot imitate it.
     fn restriction(self, details: &PostDetails) -> String {
         let recipients = escape(&details.recipient_names.join(", "));
-        let (paint, mark) = match (details.visibility(), recipients.as_str()) {
-            _ if details.members_only.is_some() => (Paint::Attention, "members only".to_owned()),
-            (Visibility::Public, _) => return String::new(),
-            (Visibility::Unlisted, _) => (Paint::Dim, "unlisted".to_owned()),
-            (Visibility::Private, _) => (Paint::Attention, "followers only".to_owned()),
-            (Visibility::Direct, "") => (Paint::Attention, "direct, no recipients".to_owned()),
-            (_, names) => (Paint::Attention, format!("direct to {names}")),
+        let Audience { visibility, extent } = details.audience();
+        let addressed = match (visibility, recipients.as_str()) {
+            (Visibility::Public, _) => None,
+            (Visibility::Unlisted, _) => Some("unlisted".to_owned()),
+            (Visibility::Private, _) => Some("followers only".to_owned()),
+            (Visibility::Direct, "") => Some("direct, no recipients".to_owned()),
+            (_, names) => Some(format!("direct to {names}")),
         };
-        format!(" {}", self.paint(paint, &format!("[{mark}]")))
+        let is_for_members = extent == Extent::Members;
+        let marks = Vec::from_iter(is_for_members.then(|| "members only".to_owned()).into_iter().chain(addressed));
+        if marks.is_empty() {
+            return String::new();
+        }
+
+        let paint = if is_for_members || visibility.is_restricted() { Paint::Attention } else { Paint::Dim };
+        format!(" {}", self.paint(paint, &format!("[{}]", marks.join(", "))))
     }
 
     /// A post's text or content warning. On a terminal, a long text is shortened.

@@ -81,6 +81,9 @@ impl Reference {
     }
 }
 
+/// GoToSocial's properties by which an actor hides its public posts from visitors, and its unlisted ones.
+pub(crate) const HIDES_FROM_VISITORS: [&str; 2] = ["hidesToPublicFromUnauthedWeb", "hidesCcPublicFromUnauthedWeb"];
+
 /// A remote account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "the protocol's flags are independent")]
@@ -123,6 +126,8 @@ pub struct Actor {
     pub discoverable: bool,
     /// Whether it agrees to full-text search of its public posts.
     pub indexable: bool,
+    /// Whether it hides its public posts from visitors, and its unlisted ones, if it says either.
+    pub hides_from_visitors: Option<[bool; 2]>,
     /// The avatar.
     pub icon: Option<Url>,
     /// The header image.

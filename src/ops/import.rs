@@ -161,6 +161,9 @@ impl Importer<'_> {
         let line = Line::parse(text).or_else(|error| Line::parse(&respelled(text).ok_or(error)?));
         let mut request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
         self.check_name(&request, &mut known.names).await?;
+        if request.dated.as_ref().is_some_and(|dated| dated.is_pending.is_some()) {
+            self.client.require(capability::ONE_AUDIENCE).await?;
+        }
         // A cluster that is too old for a calendar would reject these fields.
         if let Some(dated) =
             request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_restriction.is_some())

@@ -208,7 +208,7 @@ impl Notification {
 #[doc(hidden)]
 impl Dated {
     pub fn from_parts(at: Hlc, write: DatedWrite) -> Self {
-        Self { at, write, post_created: None, post_restriction: None }
+        Self { at, write, post_created: None, post_restriction: None, is_pending: None }
     }
 }
 
@@ -256,6 +256,7 @@ impl ExportItem {
             post_created: None,
             post_recipients: None,
             is_private_boost: None,
+            is_pending: None,
         }
     }
 }

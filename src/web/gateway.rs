@@ -246,6 +246,12 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     }
 }
 
+/// The paths that a gateway serves besides the API and files. `tests/api` looks for leaks in all of them.
+#[doc(hidden)]
+pub fn page_routes() -> Routes {
+    oauth::routes().merge(federation::routes()).merge(ui::routes(&Web::default()))
+}
+
 /// The state and the router for the current settings. A change replaces both, and open connections use the new ones for
 /// their next request.
 #[derive(Clone, Default)]

@@ -69,6 +69,6 @@ pub use alerts::{ChannelTest, Channels};
 pub use dns::delegation;
 pub use entities::attachment::original_url;
 pub use gateway::embedded::EmbeddedGateway;
-pub use gateway::{Api, DoorOptions, check, run, run_forever};
+pub use gateway::{Api, DoorOptions, check, page_routes, run, run_forever};
 pub use outbound::SimulatedNetwork;
 pub use reachability::floating_holders;

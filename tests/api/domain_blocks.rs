@@ -22,7 +22,7 @@ pub(crate) async fn add_follower(operator: &Client, domain: &str, number: u32, f
     let remote = operator.as_remote(&uri);
     let follow = format!("{uri}/follow");
     let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, ..RemoteActor::default() };
-    let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
+    let draft = ActorDraft { actor, display_name: None, about: None, indexable: true, web_visibility: None };
     remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
     remote.receive(Received::Toggle(follow, Toggle::Follow(followee))).await.unwrap();
 }

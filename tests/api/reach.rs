@@ -169,7 +169,7 @@ async fn a_remote_account_is_as_old_as_its_server_says() {
         let head = tagged::encode(&RemoteProfile { uri: uri.clone(), published, ..RemoteProfile::default() });
         let profile = Body { head, parts: Vec::new() };
         let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, profile, ..RemoteActor::default() };
-        let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
+        let draft = ActorDraft { actor, display_name: None, about: None, indexable: true, web_visibility: None };
         remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
         remote.receive(Received::Toggle(follow, Toggle::Follow(followee))).await.unwrap();
     }

@@ -94,7 +94,8 @@ pub(crate) fn open_socket(user: &App, streams: &[&str]) -> Lines {
     frames
 }
 
-fn read_frame(reader: &mut impl Read) -> std::io::Result<String> {
+/// Reads a frame, and answers it if it is a ping.
+fn read_frame(reader: &mut BufReader<TcpStream>) -> std::io::Result<String> {
     let mut header = [0; 2];
     reader.read_exact(&mut header)?;
     let mut length = [0, header[1]];
@@ -103,6 +104,9 @@ fn read_frame(reader: &mut impl Read) -> std::io::Result<String> {
     }
     let mut payload = vec![0; u16::from_be_bytes(length).into()];
     reader.read_exact(&mut payload)?;
+    if header[0] == 0x89 {
+        reader.get_mut().write_all(&[0x8a, 0x80, 0, 0, 0, 0])?;
+    }
     Ok(String::from_utf8_lossy(&payload).into_owned())
 }
 
@@ -435,7 +439,7 @@ fn visibilities_follow_mastodons_rules() {
             assert_eq!(ann.ask("PUT", &path_of(status), &edit.to_string()).0, 422, "{edit}");
         }
         let listed = ann.call("PUT", &path_of(&unlisted), "", &json!({"status": "listed", "visibility": "public"}));
-        assert_eq!(listed["visibility"], "public");
+        assert_eq!(listed["visibility"], "unlisted");
         check_default_visibility(&ann);
         check_permanent_ids(&ann, &bob);
     });

@@ -16,6 +16,7 @@ use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Ups};
 
 mod admin;
+mod audiences;
 mod axe;
 mod bulk;
 mod config;

@@ -50,7 +50,6 @@ async fn a_cluster_of_version_16_rejects_each_new_choice_and_keeps_plain_posts()
             ("POST", "/api/v1/statuses", json!({"status": "new", "content_type": "text/markdown"})),
             ("POST", "/api/v1/statuses", json!({"status": "new", "members_only": true})),
             ("PUT", &post, json!({"status": "new", "content_type": "text/markdown"})),
-            ("POST", &format!("{post}/reblog"), json!({"visibility": "private"})),
             ("PATCH", UPDATE, json!({"web_visibility": "none"})),
             ("PATCH", UPDATE, json!({"noindex": true})),
             ("PATCH", UPDATE, json!({"source": {"status_content_type": "text/markdown"}})),

@@ -175,7 +175,8 @@ async fn an_export_marks_restricted_posts_and_an_import_restores_their_audience(
         let is_new = ["locked", "follow_approval", "posting_defaults"].iter().any(|name| line["setting"] == *name);
         assert_eq!(line.get("visibility").is_some(), is_restricted, "{line}");
         // The first release rejects version 2, and would take an unknown key for a public post.
-        assert_eq!(line["v"], if is_restricted || is_new { 2 } else { 1 }, "{line}");
+        let version = if is_restricted || is_new { 2 } else { 1 };
+        assert_eq!(line["v"], if line["pending"] == true { 6 } else { version }, "{line}");
     }
     let direct = lines(&export).into_iter().find(|line| line["id"] == "secret-2").unwrap();
     assert_eq!(direct["visibility"], "direct");
@@ -234,6 +235,9 @@ async fn a_mirror_has_no_trace_of_restricted_posts() {
     assert_eq!(texts, ["public", "unlisted", "public reply", "last"]);
     let about_posts = column("SELECT relation || ' ' || about FROM gaggle_relations WHERE about LIKE '%/%'").await;
     assert_eq!(about_posts, [format!("like {}/open", accounts.id("ann"))]);
+    let followers = "SELECT name FROM gaggle_relations JOIN gaggle_people USING (person)
+        WHERE relation = 'join' AND value = 'on' ORDER BY name";
+    assert_eq!(column(followers).await, ["approved1", "approved2", "early1", "early2"]);
     for table in ["gaggle_people", "gaggle_posts", "gaggle_relations"] {
         let rows = column(&format!("SELECT whole::text FROM {table} AS whole")).await;
         assert!(!rows.is_empty() && rows.iter().all(|row| !row.contains(SECRET)), "{rows:?}");

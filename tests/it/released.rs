@@ -227,10 +227,15 @@ async fn import_whole(fixture: &str) -> Cluster {
     read(&cluster, "import export.jsonl", &[]).await;
     cluster.wait("converged", Status::is_converged).await;
     let recorded = fs::read_to_string(cluster.path("export.jsonl")).unwrap();
-    let recorded = events(&recorded);
+    let mut recorded = events(&recorded);
     let mut exported = events(&cluster.gaggle(&["export"]).await.out);
     // A poll that has ended since the recording is announced at some moment after the import.
     exported.retain(|event| recorded.contains(event) || !event.contains(r#""poll_end""#));
+    // A follow is repeated when a block ends its effect.
+    exported.sort();
+    exported.dedup();
+    recorded.sort();
+    recorded.dedup();
     assert_eq!(exported, recorded);
     cluster
 }
@@ -470,6 +475,23 @@ async fn a_data_folder_and_an_export_of_version_17_keep_their_late_edit() {
     for cluster in [opened, import_whole("host-version-17.txt").await] {
         assert!(cluster.gaggle(&["export"]).await.out.contains("late edit"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_posts_of_release_17_keep_their_readers() {
+    let mut cluster = unpack_into(Cluster::prepare(Ups::One), "host-0217f2c2-audiences.txt");
+    start(&mut cluster).await;
+    login(&cluster, &["ann", "hal"]).await;
+
+    let posts = read(&cluster, "timeline --user ida --as ann", &["text", "members_only"]).await;
+    assert_eq!(posts, json!([["local only", null], ["members only", true]]));
+    let id = text(&read(&cluster, "timeline --user ida --as ann", &["id"]).await[0][0]);
+    let quote = run_at(&cluster, "home", &["quote", &format!("ida/{id}"), "look", "--as", "ann"], "").await;
+    assert!(quote.err.contains("allow"), "{quote:?}");
+
+    // That release has only suspended the follow.
+    read(&cluster, "unblock ann --as hal", &[]).await;
+    assert_eq!(read(&cluster, "followers --as hal", &["name"]).await, json!([]));
 }
 
 const FEDERATING: [&str; 6] = [

@@ -98,6 +98,8 @@ const FROZEN: &[(&str, &str)] = &[
     ("host-0217f2c2.txt", "77c236c5c0d19048987ea681c9ea36b33f63d20ed57005530aaf99d879132584"),
     ("responses-0217f2c2.txt", "3a850a248a770d24ae41c2d8662ab7c90d62faf3df63c4f54f9ed9b8f35adf88"),
     ("site-0217f2c2.txt", "e107dd5bfe2aaf08c4bb53ce246de6902a42a905dd8bc06ebc2a9097d7df07c3"),
+    ("export-6.txt", "35a05bc00d3a0ffd8ca42966fb7317724a20b36d61aa309ade5402a0770197eb"),
+    ("wire-18-audiences.txt", "ba21b2bbf9066b6feff46a52c91b3772d0502765123a1fe736af6268723dcd58"),
 ];
 
 #[test]

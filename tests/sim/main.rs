@@ -57,7 +57,7 @@ impl Drop for PrintSeedOnPanic {
 
 #[test]
 fn guarantees_hold_in_the_first_seed_range() {
-    assert_guarantees_hold(0..100);
+    assert_guarantees_hold(0..150);
 }
 
 #[test]

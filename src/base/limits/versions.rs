@@ -26,3 +26,6 @@ pub const VERSION_15: u16 = 15;
 pub const VERSION_16: u16 = 16;
 /// The wire and cluster version that lets a late act take effect at the time of its arrival.
 pub const VERSION_17: u16 = 17;
+
+/// The wire and cluster version that gives each post and boost one audience.
+pub const VERSION_18: u16 = 18;

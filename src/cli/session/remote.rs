@@ -13,6 +13,7 @@ use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::text::Format;
+use gaggle_client::v2::Extent;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{
     Collection, NewPost, Operation, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility,
@@ -142,7 +143,7 @@ impl Session {
     async fn fetch_recipients(&self, post: &NewPost) -> Result<(), Failure> {
         let handles = post.to.iter().filter(|name| Handle::parse(name).is_some()).cloned().collect();
         self.fetch_missing(handles).await?.0.into_iter().try_for_each(Err)?;
-        let handles = if post.local_only == Some(true) {
+        let handles = if post.extent() == Extent::Members {
             Vec::new()
         } else {
             mentions(post.text.as_str(), Format::of(post.is_markdown))

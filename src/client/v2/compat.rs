@@ -176,9 +176,9 @@ fn simplify(action: &mut Action) -> bool {
 /// Whether a command does without a step that got this error.
 fn is_dispensable(step: &Step, error: &Refusal) -> bool {
     let Operation::Record(Record { collection, value, .. }) = &step.op else { return false };
-    // Before cluster version 6 a boost has its post's visibility. Before 7 there is no audit log and an invite has one use,
+    // Before cluster version 7 there is no audit log and an invite has one use,
     // and before 9 there are no extras to clear.
-    let is_optional = matches!(collection, Collection::BoostVisibility | Collection::AuditLog)
+    let is_optional = *collection == Collection::AuditLog
         || (*collection == Collection::ProfileExtras && *value == Value::Off)
         || (*collection == Collection::InviteTerms
             && value.get::<InviteTerms>().is_some_and(|terms| terms.max_uses == 1));
@@ -319,6 +319,10 @@ impl Facts for Fetched {
     fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal> {
         let known = self.records.iter().find(|known| known.collection == collection && known.key == key);
         self.or_fetch(known.map(|known| known.value.clone()), Lookup::Record(collection, key))
+    }
+
+    fn is_stored(&mut self, _: &RequestId) -> bool {
+        false
     }
 
     fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal> {

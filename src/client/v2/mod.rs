@@ -68,7 +68,8 @@ pub use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, Me
 pub use gaggle_protocol::model::payload::Payload;
 pub use gaggle_protocol::model::posts::poll::{Poll, PollView};
 pub use gaggle_protocol::model::posts::post::{
-    Change, ConversationId, NewPost, Post, PostExtension, PostId, Presentation, Restriction, Revision, Visibility,
+    Audience, Change, ConversationId, Extent, NewPost, Post, PostExtension, PostId, Presentation, Restriction,
+    Revision, Visibility,
 };
 pub use gaggle_protocol::model::posts::preview::LinkPreview;
 #[doc(hidden)]

@@ -175,7 +175,7 @@ pub(crate) fn admit(
     terms.iter().try_for_each(|terms| act_order::check(cx, terms, owner, hlc, &payload))?;
     let late = terms.and_then(|terms| act_order::place(cx, &terms, owner, next, &payload));
     check_debt(cx, caller, op)?;
-    let mut implied = implied::records(cx, host.next, op, &payload);
+    let mut implied = implied::records(cx, host.next, op, &payload, dated.and_then(|dated| dated.is_pending));
     implied.extend(implied::exclusions(cx, &mut payload));
     implied.extend(terms.and_then(|terms| implied::attempt(cx, host.next, &payload, terms.attempt)));
     if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {

@@ -14,6 +14,7 @@ use crate::social::dates;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::standing::{self, unsuspended::Unsuspended};
+use crate::social::tables::by_time;
 use crate::social::tables::calendar;
 use crate::social::tables::cards::Carded;
 use crate::social::tables::policy::Declared;
@@ -279,8 +280,9 @@ fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, 
         Timeline::Thread(post) => thread::read(viewer, post, query.limit),
         Timeline::Context(at) => thread::context(viewer, *at, query.limit),
         Timeline::Versions(post) => history::read(viewer, post, query.limit),
-        Timeline::At(hlc) => timelines::one(viewer, timelines::items_at(viewer.view, *hlc)),
+        Timeline::At(hlc) => timelines::one(viewer, by_time::items_at(viewer.view, *hlc)),
         Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),
+        Timeline::OwnBoost(post) => timelines::one(viewer, timelines::own_boost(viewer, post)),
         Timeline::Search(text) => search::posts(viewer, text, query.before, query.limit),
         _ => timelines::read(viewer, query),
     }

@@ -218,8 +218,8 @@ impl Writer<'_> {
         self.stamp_with(stamp);
         let commit = &mut self.commit;
         let result = match write {
-            Write::Request(request) => return WriteOutcome::Request(self.request(&request.clone().into())),
-            Write::Operation(request) => return WriteOutcome::Request(self.request(&self.with_current_id(request))),
+            Write::Request(request) => return WriteOutcome::Request(self.operation(&request.clone().into())),
+            Write::Operation(request) => return WriteOutcome::Request(self.operation(request)),
             Write::Command(request) => return WriteOutcome::Command(self.command(request)),
             Write::Batch(batch) => {
                 return self.receive(|commit, gained| {

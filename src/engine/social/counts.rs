@@ -14,14 +14,15 @@ use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
 use crate::replica::{keys, meta};
 use crate::social::moderation::Hidden;
+use crate::social::tables::boosts;
 use crate::social::tables::derived::{self, Count, Derived, Index};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
+use crate::social::tables::records;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{records, remote};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -141,8 +142,7 @@ impl<'a> Counter<'a> {
             let key = RecordKey::Post(post.clone());
             let mut count = 0;
             self.each_active(&key.subject(collection), |_, owner, _| {
-                count +=
-                    u32::from(collection == Collection::Like || !remote::is_boost_restricted(self.rows, owner, &key));
+                count += u32::from(collection == Collection::Like || !boosts::is_restricted(self.rows, owner, &key));
             });
             count
         });

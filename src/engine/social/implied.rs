@@ -1,4 +1,4 @@
-//! The writes that an admitted request implies: the evidence of a report, the uploads that a delete keeps, the
+//! The writes that an admitted request implies: the evidence of a report, the end of a blocked follow, the uploads that a delete keeps, the
 //! withdrawal of a scheduled post, the exclusions that a restricted post names, the mark of a post that is sent again, the
 //! notices of a late act, the activities for other servers, and the holds on remote accounts.
 //!
@@ -40,7 +40,14 @@ pub(crate) struct Implied {
 }
 
 /// The records that an operation implies, if it was admitted as `payload` when the log's next entry was `next`.
-pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &Payload) -> Vec<Implied> {
+/// `is_pending` is what an import says of a follow.
+pub(crate) fn records(
+    cx: Context<'_>,
+    next: EntryId,
+    op: &Operation,
+    payload: &Payload,
+    is_pending: Option<bool>,
+) -> Vec<Implied> {
     let of_records = |records: Vec<_>| records.into_iter().map(Payload::Record).collect();
     let (owner, payloads) = match (op, payload) {
         (Operation::Revision(Revision { post, change: Change { text: None, redraft: Some(seed), .. }, .. }), _) => {
@@ -57,19 +64,11 @@ pub(crate) fn records(cx: Context<'_>, next: EntryId, op: &Operation, payload: &
         {
             (operator_id(), of_records(evidence::capture(cx, report)))
         }
-        // A server that learns of a block ends the follow, which would otherwise resume here after an unblock.
-        (
-            _,
-            Payload::Record(Record {
-                collection: Collection::Block,
-                key: RecordKey::Account(user),
-                value: Value::On,
-                ..
-            }),
-        ) if names::is_remote(cx.rows, *user)
-            && cx.view().is_on(*user, Collection::Follow, &RecordKey::Account(cx.user)) =>
-        {
-            (*user, of_records(vec![graph::removal(cx.user)]))
+        (_, Payload::Record(record)) if let Some(follower) = graph::blocked_follower(cx, record) => {
+            (follower, of_records(vec![graph::removal(cx.user)]))
+        }
+        (_, Payload::Record(record)) if record.collection == Collection::Follow && record.value == Value::On => {
+            (cx.user, of_records(Vec::from_iter(graph::screening(cx, record, is_pending))))
         }
         (_, Payload::Record(Record { collection: Collection::Password, value, .. })) => {
             (cx.user, of_records(browsers::logouts(cx, value)))
@@ -97,7 +96,6 @@ pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) ->
     let mut all = Vec::from_iter(site::caused_by(cx, entry).map(|notice| (operator_id(), notice)));
     for (owner, payload) in earlier.iter().map(|one| (one.owner, &one.payload)).chain([(entry.user, &entry.payload)]) {
         if let Payload::Record(record) = payload {
-            all.extend(graph::screening(cx, record).map(|screening| (cx.user, screening)));
             all.extend(reach::former_follower(cx.rows, owner, record, cx.wall));
         } else if let Payload::Revision(Revision { post, change, .. }) = payload
             && !change.is_delete()

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::common::{LocalEmoji, emoji, image, object, timestamp};
+use crate::model::HIDES_FROM_VISITORS;
 
 /// What kind of actor a document describes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,6 +55,8 @@ pub struct LocalActor {
     pub discoverable: bool,
     /// Whether its public posts may be searched.
     pub indexable: bool,
+    /// Whether it hides its public posts from visitors, and its unlisted ones.
+    pub hides_from_visitors: Option<[bool; 2]>,
     /// When it was created.
     pub published: Option<u64>,
     /// The avatar.
@@ -99,6 +102,8 @@ pub fn actor(actor: &LocalActor) -> Value {
         "manuallyApprovesFollowers": actor.locked,
         "discoverable": actor.discoverable,
         "indexable": actor.indexable,
+        HIDES_FROM_VISITORS[0]: actor.hides_from_visitors.map(|[public, _]| public),
+        HIDES_FROM_VISITORS[1]: actor.hides_from_visitors.map(|[_, unlisted]| unlisted),
         "attributionDomains": Some(&actor.attribution_domains).filter(|all| !all.is_empty()),
         "published": actor.published.map(timestamp),
         "icon": actor.icon.as_deref().map(image),

@@ -82,6 +82,8 @@ pub fn with_context(document: Value) -> Value {
         "discoverable": "toot:discoverable",
         "featured": link("toot:featured"),
         "focalPoint": { "@id": "toot:focalPoint", "@container": "@list" },
+        "hidesCcPublicFromUnauthedWeb": "gts:hidesCcPublicFromUnauthedWeb",
+        "hidesToPublicFromUnauthedWeb": "gts:hidesToPublicFromUnauthedWeb",
         "indexable": "toot:indexable",
         "interactingObject": link("gts:interactingObject"),
         "interactionPolicy": link("gts:interactionPolicy"),

@@ -39,6 +39,7 @@ fn full_actor() -> LocalActor {
         locked: true,
         discoverable: false,
         indexable: true,
+        hides_from_visitors: Some([false, true]),
         published: Some(1_000_000),
         icon: Some(at("icon")),
         image: Some(at("image")),
@@ -96,6 +97,7 @@ fn an_actor_round_trips() {
         [&ann.username, &ann.name, &ann.summary, &ann.fields[0].value],
         ["ann", "Ann <3", "<p>Hello</p>", "<b>North</b>"]
     );
+    assert_eq!(ann.hides_from_visitors, Some([false, true]));
     assert_eq!([ann.bot, ann.locked, ann.discoverable, ann.indexable], [true, true, false, true]);
     assert_eq!(
         [ann.url, ann.shared_inbox, ann.outbox, ann.followers, ann.following, ann.featured, ann.icon, ann.image],

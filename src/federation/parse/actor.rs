@@ -8,6 +8,7 @@ use super::tag;
 use crate::limits::{
     ALIASES_MAX, FIELD_BYTES_MAX, FIELDS_MAX, KEYS_MAX, NAME_CHARS_MAX, PEM_BYTES_MAX, SUMMARY_BYTES_MAX,
 };
+use crate::model::HIDES_FROM_VISITORS;
 use crate::model::{Actor, Document, Field, PublicKey};
 use crate::origin::same_origin;
 use crate::{discovery, html};
@@ -40,6 +41,10 @@ pub(super) fn parse(value: &Value) -> Result<Document, ParseError> {
         group: value.is("Group"),
         discoverable: value.flag("discoverable"),
         indexable: value.flag("indexable"),
+        hides_from_visitors: HIDES_FROM_VISITORS
+            .iter()
+            .any(|name| value.all(name).next().is_some())
+            .then(|| HIDES_FROM_VISITORS.map(|name| value.flag(name))),
         icon: image(value, "icon"),
         image: image(value, "image"),
         fields: value.all("attachment").filter_map(field).take(FIELDS_MAX).collect(),

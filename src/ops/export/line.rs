@@ -5,6 +5,7 @@
 //! publish a direct message. It rejects version 2, so every line about a restricted post has that version.
 //! Likewise a line with attachments has version 3, because an older importer would drop them, and a line that needs
 //! cluster version 7 has version 4. Version 5 is for Markdown, and for the audiences that an older importer would widen.
+//! Version 6 is for a follow request, which an older importer could take for a follow.
 
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
@@ -32,6 +33,8 @@ const VERSION_3: u8 = 3;
 const VERSION_4: u8 = 4;
 /// The version of lines with a format, an audience, a collection or a long name of cluster version 17.
 const VERSION_5: u8 = 5;
+/// The version of lines with what cluster version 18 has added.
+const VERSION_6: u8 = 6;
 /// The last cluster version whose collections a version 1 importer knows.
 const VERSION_1_CLUSTER: u16 = 3;
 
@@ -53,9 +56,12 @@ pub struct Line {
     /// version 3 post always has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     visibility: Option<Visibility>,
-    /// `true` if the post that the event creates is public or unlisted, but only for the site's accounts.
+    /// `true` if the post that the event creates is only for the site's accounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     members_only: Option<bool>,
+    /// `true` if the event is a follow that is not in effect. Its line is repeated when that changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<bool>,
     /// The media type of the text of a post or an edit, unless that is plain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     content_type: Option<String>,
@@ -174,7 +180,7 @@ impl From<&Value> for RecordValue {
 pub enum LineError {
     #[error(transparent)]
     Json(#[from] serde_json::Error),
-    #[error("unsupported format version {0}, expected {VERSION_1} to {VERSION_5}")]
+    #[error("unsupported format version {0}, expected {VERSION_1} to {VERSION_6}")]
     Version(u8),
     #[error("a version {0} post needs `visibility`")]
     NoVisibility(u8),
@@ -319,7 +325,10 @@ impl Line {
         let members_only = if let Payload::Post(post) = &item.payload { post.extension.members_only } else { None };
         let content_type = is_markdown(&item.payload).then(|| Format::Markdown.media_type().to_owned());
         let is_narrow = members_only.or(item.is_private_boost).is_some();
-        let v = if is_narrow || content_type.is_some() || is_version_5(&item.payload) {
+        let pending = item.is_pending;
+        let v = if pending.is_some() {
+            VERSION_6
+        } else if is_narrow || content_type.is_some() || is_version_5(&item.payload) {
             VERSION_5
         } else if is_version_4 {
             VERSION_4
@@ -335,14 +344,14 @@ impl Line {
         let id = item.request.clone();
         let at = rfc3339(item.at.wall());
         let cursor = convert::to_text(&item.cursor);
-        Some(Self { v, id, at, by, event, visibility, members_only, content_type, files, cursor })
+        Some(Self { v, id, at, by, event, visibility, members_only, pending, content_type, files, cursor })
     }
 
     /// Parses a line. The error says what is wrong with it.
     pub(crate) fn parse(text: &str) -> Result<Self, LineError> {
         let line: Self = serde_json::from_str(text)?;
         match line.v {
-            VERSION_1..=VERSION_5 => Ok(line),
+            VERSION_1..=VERSION_6 => Ok(line),
             other => Err(LineError::Version(other)),
         }
     }
@@ -357,6 +366,10 @@ impl Line {
     pub fn request(self) -> Result<Request, LineError> {
         let at = parse_rfc3339(&self.at).map(Hlc::at);
         let is_public = self.v == VERSION_1 && self.visibility.is_none();
+        let is_pending = self.pending.filter(|is_pending| *is_pending);
+        if is_pending.is_some() && at.is_none() {
+            return Err(LineError::Field("a follow request needs `at`"));
+        }
         let mut parent = None;
         let mut post_created = None;
         let mut post_restriction = None;
@@ -379,7 +392,8 @@ impl Line {
             Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
         };
         Ok(Request {
-            dated: at.map(|at| build!(Dated { post_created, post_restriction, ..Dated::from_parts(at, write) })),
+            dated: at
+                .map(|at| build!(Dated { post_created, post_restriction, is_pending, ..Dated::from_parts(at, write) })),
             ..request
         })
     }
@@ -547,7 +561,7 @@ mod tests {
             (3, "", "needs `visibility`"),
             (3, r#","visibility":"public","attachments":[{"cbor":"00"}]"#, "an attachment is invalid"),
             (5, r#","visibility":"public","content_type":"text/html""#, "`content_type` must be"),
-            (6, r#","visibility":"direct""#, "unsupported format version 6"),
+            (7, r#","visibility":"direct""#, "unsupported format version 7"),
         ] {
             assert!(imported(version, fields).unwrap_err().contains(error), "{fields}");
         }

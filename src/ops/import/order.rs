@@ -6,8 +6,11 @@ use gaggle_base::id::{PublicKey, UserId};
 use gaggle_client::v2::{Collection, Operation, PostId, RecordKey};
 
 /// An account's record in the second collection counts only if it is later than one in the first.
-const ORDERED: [[Collection; 2]; 2] =
-    [[Collection::Follow, Collection::ListMember], [Collection::Mute, Collection::MuteOptions]];
+const ORDERED: [[Collection; 2]; 3] = [
+    [Collection::Follow, Collection::ListMember],
+    [Collection::Mute, Collection::MuteOptions],
+    [Collection::BoostVisibility, Collection::Boost],
+];
 
 /// Something that a line changes. A key is that of the acting account.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

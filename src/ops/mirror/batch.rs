@@ -28,7 +28,7 @@ pub(super) struct Batch {
 impl Batch {
     pub(super) fn of(lines: impl IntoIterator<Item = Line>) -> Self {
         let mut batch = Self::default();
-        for Line { by, at, event, .. } in lines {
+        for Line { by, at, event, pending, .. } in lines {
             let (user, name) = by.map(|by| (by.user, by.name)).unwrap_or_default();
             // A name may have gained a suffix since its registration. Lines by operators have no name.
             if !name.is_empty() {
@@ -49,7 +49,7 @@ impl Batch {
                     if setting.is_public() && !setting.holds_media() =>
                 {
                     let value = match value {
-                        RecordValue::Toggle(is_on) => is_on.then(|| "on".to_owned()),
+                        RecordValue::Toggle(is_on) => (is_on && pending != Some(true)).then(|| "on".to_owned()),
                         RecordValue::Text(text) => Some(text.to_string()),
                         RecordValue::Typed { cbor } => Some(cbor),
                     };

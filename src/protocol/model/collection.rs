@@ -130,7 +130,7 @@ collections! {
         Header = 37,
         /// Whether an app's own token is valid or revoked. The token is an owner without a name.
         AppToken = 38,
-        /// `public` or `unlisted`, if the owner's boost of a post has another visibility than the post.
+        /// The visibility of the owner's boost of a post, if that differs from the post's.
         BoostVisibility = 39,
         /// The icon of the site.
         SiteIcon = 40,
@@ -304,7 +304,7 @@ collections! {
         RemoteState = 119,
         /// A remote account's approval of a post that quotes or replies to one of its own.
         Stamps = 120,
-        /// While it is on, the follow by the owner, who was silenced when it began, needs the other account's approval.
+        /// While it is on, the owner's follow needs approval: the owner was silenced then, or it was imported as a request.
         ScreenedFollow = 121,
         /// The pages in a local account's profile fields that link back to it.
         VerifiedLinks = 122,

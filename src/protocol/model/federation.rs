@@ -258,6 +258,9 @@ pub struct ActorDraft {
     /// Whether its posts may be found by search.
     #[n(3)]
     pub indexable: bool,
+    /// What it shows to visitors; `None` keeps that. Since version 18.
+    #[n(4)]
+    pub web_visibility: Option<super::users::preferences::WebVisibility>,
 }
 
 /// A remote post as its server describes it. The parts of its body are stored before.

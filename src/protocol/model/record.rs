@@ -14,6 +14,7 @@ use super::media::attachment::Attachment;
 use super::media::files::MediaId;
 pub use super::operator_record::OperatorRecord;
 use super::posts::post::PostId;
+use super::posts::post::Visibility;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
 use super::users::preferences::WebVisibility;
@@ -270,6 +271,19 @@ impl Record {
 
 /// A record that is not deleted: its key, the timestamp of its last write, and its value.
 pub type Item = (RecordKey, Hlc, Value);
+
+impl Visibility {
+    /// The visibility in a `BoostVisibility` record; `None` if the boost has that of its post.
+    pub fn of_boost(value: &Value) -> Option<Self> {
+        let Value::Text(name) = value else { return None };
+        name.as_str().parse().ok()
+    }
+
+    /// The inverse of [`Self::of_boost`].
+    pub fn boost_value(self) -> Value {
+        self.name().parse().map_or(Value::Off, Value::Text)
+    }
+}
 
 impl WebVisibility {
     /// The choice that a record holds. An unknown one must not widen an audience.

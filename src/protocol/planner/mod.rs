@@ -7,6 +7,8 @@
 //! at any host therefore finds the stored steps, and adds the rest. It does not complete a block or a scheduled post
 //! that the user has undone since.
 
+pub mod audience;
+mod boosts;
 mod deletion;
 pub mod plan;
 mod posts;
@@ -15,8 +17,11 @@ mod staff;
 
 use plan::{Condition, Facts, Plan};
 
-use crate::model::requests::command::Action;
+use crate::model::collection::Collection;
+use crate::model::record::Value;
+use crate::model::requests::command::{Action, PostRef};
 use crate::model::requests::operation::Operation;
+use crate::model::requests::query::{PostsQuery, Query, Timeline};
 use crate::rejection::bad_request;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::RequestId;
@@ -46,8 +51,15 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         }
         Action::Mark(post, scope, collection, value) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
-            plan.push(Operation::set_post(*collection, target.id, value.clone()), Condition::UnlessDone);
+            write(facts, &mut plan, &[Operation::set_post(*collection, target.id, value.clone())])?;
         }
+        Action::Boost(post, scope, visibility) => {
+            let target = posts::returned(facts, &mut plan, post, *scope)?;
+            boosts::prepare(facts, &mut plan, &target, *visibility)?;
+            plan.outcome.query = Some(Query::Posts(PostsQuery::newest(Timeline::OwnBoost(target.id.clone()), 1)));
+            plan.push(Operation::set_post(Collection::Boost, target.id, Value::On), Condition::UnlessDone);
+        }
+        Action::Share(post, scope) => posts::share(facts, &mut plan, post, *scope)?,
         Action::Block(name) => {
             let [block, unfollow] = Operation::block(name);
             plan.push(block, Condition::UnlessDone);
@@ -75,7 +87,18 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
 
 fn write(facts: &mut dyn Facts, plan: &mut Plan, ops: &[Operation]) -> Result<(), Refusal> {
     check_operations(ops)?;
-    ops.iter().for_each(|op| plan.push(op.clone(), Condition::UnlessDone));
+    let sets_visibility =
+        |op: &Operation| matches!(op, Operation::Record(one) if one.collection == Collection::BoostVisibility);
+    for op in ops {
+        // Admission rejects the boost of an unknown post.
+        if let Some(post) = op.boosted()
+            && !ops.iter().any(sets_visibility)
+            && let Some(target) = facts.post(&PostRef::Permanent(post.clone()))?
+        {
+            boosts::prepare_record(facts, plan, &target)?;
+        }
+        plan.push(op.clone(), Condition::UnlessDone);
+    }
     posts::end_used_uploads(facts, plan)
 }
 

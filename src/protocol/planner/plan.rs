@@ -7,7 +7,7 @@ use crate::model::activity_id::Purpose;
 use crate::model::collection::Collection;
 use crate::model::media::attachment::Attachment;
 use crate::model::posts::poll::Poll;
-use crate::model::posts::post::{PostId, Visibility};
+use crate::model::posts::post::{Audience, PostId};
 use crate::model::record::{RecordKey, Value, key_of};
 use crate::model::requests::command::{Outcome, PostRef};
 use crate::model::requests::credentials::step_id;
@@ -31,6 +31,8 @@ pub trait Facts {
     fn post(&mut self, post: &PostRef) -> Result<Option<Target>, Refusal>;
     /// The value of one of the caller's records.
     fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal>;
+    /// Whether the caller's request with this id is known to be stored.
+    fn is_stored(&mut self, id: &RequestId) -> bool;
     /// Up to `limit` of the caller's posts, removed ones included. Empty only if there are none.
     fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal>;
     /// The keys of the caller's scheduled posts.
@@ -40,7 +42,9 @@ pub trait Facts {
 /// A post that a command refers to.
 pub struct Target {
     pub id: PostId,
-    pub visibility: Visibility,
+    pub audience: Audience,
+    /// Its text, as its author has written it.
+    pub source: String,
     pub poll: Option<Poll>,
     pub attachments: Vec<Attachment>,
 }
@@ -48,9 +52,10 @@ pub struct Target {
 impl From<PostView> for Target {
     fn from(post: PostView) -> Self {
         let id = post.post_id();
-        let visibility = post.visibility();
+        let audience = post.details.audience();
+        let source = post.source().to_owned();
         let attachments = post.attachments().to_vec();
-        Self { id, visibility, attachments, poll: post.details.poll.as_ref().map(|view| view.poll.clone()) }
+        Self { id, audience, source, attachments, poll: post.details.poll.as_ref().map(|view| view.poll.clone()) }
     }
 }
 
@@ -148,6 +153,13 @@ impl Plan {
             }
             (_, _) => Ok(true),
         }
+    }
+
+    /// Whether an earlier step writes the same record as this one.
+    pub fn rewrites(&self, step: &Step) -> bool {
+        let Operation::Record(record) = &step.op else { return false };
+        let is_same = |other: &Step| matches!(&other.op, Operation::Record(other) if other.collection == record.collection && other.key == record.key);
+        self.steps.iter().take_while(|other| other.id != step.id).any(is_same)
     }
 
     fn has(&self, id: &RequestId) -> bool {

@@ -1,21 +1,23 @@
-//! The commands that publish, schedule, edit or vote in a post.
+//! The commands that publish, schedule, edit, share or vote in a post.
 
 use super::plan::{Condition, Facts, Plan, Target};
-use super::settings;
+use super::{audience, settings};
 use crate::model::collection::Collection;
 use crate::model::job::ScheduledPost;
 use crate::model::media::attachment::Attachment;
 use crate::model::media::files::MediaId;
-use crate::model::posts::post::{NewPost, PostId, Revision, Visibility};
+use crate::model::posts::post::{Audience, Change, Extent, NewPost, PostId, Revision};
 use crate::model::posts::quote::QuotePolicy;
 use crate::model::record::{RecordKey, Value, key_of};
 use crate::model::requests::command::{Draft, MediaChoice, PostRef};
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Scope;
+use crate::model::text::NO_TEXT;
 use crate::rejection::bad_request;
 use crate::rejection::no_such_post;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::id::PostText;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 
@@ -39,7 +41,7 @@ pub(super) fn publish(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> 
 
 pub(super) fn schedule(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft, at: Wall) -> Result<(), Refusal> {
     let key = RecordKey::Id(key_of(plan.id.as_str()));
-    let (mut post, inherited) = match resolve(facts, plan, draft) {
+    let (mut post, sources) = match resolve(facts, plan, draft) {
         Ok(resolved) => resolved,
         Err(error) => {
             let earlier = facts.record(Collection::ScheduledPost, key)?.get::<ScheduledPost>().ok_or(error)?;
@@ -48,13 +50,8 @@ pub(super) fn schedule(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft, at
             return Ok(());
         }
     };
-    // Ann schedules a post while her default is followers-only, and then makes her default public. The post must stay
-    // followers-only, so its visibility is fixed now. Her reply to a direct message stays without one: admission then makes it
-    // direct, and adds the participants.
-    let default = settings::default_visibility(facts)?;
-    if !inherited.is_some_and(|inherited| inherited.is_restricted() && inherited >= default) {
-        post.visibility = post.visibility.or(Some(default).max(inherited));
-    }
+    fix_audience(facts, &mut post, sources)?;
+
     let attachments = post.attachments.take().unwrap_or_default();
     if attachments.iter().any(|one| one.kind() == "unknown" || (attachments.len() > 1 && one.kind() != "image")) {
         return Err(Reason::MixedAttachments.into());
@@ -70,6 +67,25 @@ pub(super) fn schedule(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft, at
     Ok(())
 }
 
+/// Gives a scheduled post the audience that it would have now, so that no later change of a default widens it.
+fn fix_audience(facts: &mut dyn Facts, post: &mut NewPost, [parent, quoted]: Sources) -> Result<(), Refusal> {
+    // Whether the site federates is decided when the post is published.
+    let default = Audience { visibility: settings::default_visibility(facts)?, extent: Extent::Everywhere };
+    let Audience { visibility, extent } = audience::of_post(post, default, parent.into_iter().chain(quoted));
+
+    // Only a reply without a visibility goes to the participants of its restricted parent.
+    let is_inherited = visibility.is_restricted() && parent.is_some_and(|parent| parent.visibility == visibility);
+    if !is_inherited {
+        post.visibility = Some(visibility);
+    }
+    post.members_only = (extent == Extent::Members).then_some(true);
+    post.local_only = None;
+
+    let policy = post.quote_policy.or(settings::preferences(facts)?.quote_policy);
+    post.quote_policy = policy.filter(|_| !visibility.is_restricted());
+    Ok(())
+}
+
 pub(super) fn edit(
     facts: &mut dyn Facts,
     plan: &mut Plan,
@@ -79,6 +95,8 @@ pub(super) fn edit(
 ) -> Result<(), Refusal> {
     let target = returned(facts, plan, &PostRef::Permanent(revision.post.clone()), Scope::All)?;
     let mut revision = revision.clone();
+    // An app repeats `local_only=false` in every edit, for which a gateway of release 0.1.17 asks to share the post.
+    revision.change.federated = None;
     let attachments = attachments(facts, media, &target.attachments)?;
     // An edit of a post without attachments is stored in the format that all releases read.
     revision.change.attachments = Some(attachments).filter(|now| !now.is_empty() || !target.attachments.is_empty());
@@ -87,6 +105,21 @@ pub(super) fn edit(
         plan.push(Operation::set_post(Collection::QuotePolicy, target.id, Value::of(&policy)), Condition::Always);
     }
     end_used_uploads(facts, plan)
+}
+
+/// Plans the revision that lets a post leave the site. Admission checks that it may.
+pub(super) fn share(facts: &mut dyn Facts, plan: &mut Plan, post: &PostRef, scope: Scope) -> Result<(), Refusal> {
+    let target = returned(facts, plan, post, scope)?;
+    if target.audience.extent == Extent::Everywhere && target.id.author == facts.user()? {
+        plan.omitted.push(plan.id.clone());
+        return Ok(());
+    }
+
+    let text = if target.source.is_empty() { NO_TEXT.to_owned() } else { target.source };
+    let text = PostText::stored(text).map_err(|error| bad_request(error.to_string()))?;
+    let change = Change { text: Some(text), federated: Some(Box::default()), ..Change::default() };
+    plan.push(Operation::Revision(Revision { post: target.id, change }), Condition::Always);
+    Ok(())
 }
 
 pub(super) fn vote(target: Target, choices: &[u32]) -> Result<Operation, Refusal> {
@@ -108,7 +141,7 @@ pub(super) fn returned(
     scope: Scope,
 ) -> Result<Target, Refusal> {
     let target = find(facts, plan, post)?;
-    if scope == Scope::Unrestricted && target.visibility.is_restricted() {
+    if scope == Scope::Unrestricted && target.audience.visibility.is_restricted() {
         return Err(Reason::RestrictedPost.into());
     }
     plan.outcome.query = Some(PostRef::Permanent(target.id.clone()).query());
@@ -123,31 +156,26 @@ fn find(facts: &mut dyn Facts, plan: &mut Plan, post: &PostRef) -> Result<Target
     Ok(target)
 }
 
-/// The post of a draft, and the visibility of its parent.
-fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(NewPost, Option<Visibility>), Refusal> {
+/// The audiences of the post that a draft replies to, and of the one that it quotes.
+type Sources = [Option<Audience>; 2];
+
+/// The post of a draft, and the audiences that limit it.
+fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(NewPost, Sources), Refusal> {
     let mut post = draft.post.clone();
     if let Some(defaults) = draft.defaults {
         settings::preferences(facts)?.apply(defaults, &mut post);
     }
+
     let parent = draft.parent.as_ref().map(|parent| find(facts, plan, parent)).transpose()?;
-    let inherited = parent.as_ref().map(|parent| parent.visibility);
-    post.reply_to = parent.map(|parent| parent.id).or(post.reply_to);
     if !draft.media.is_empty() {
         post.attachments = Some(attachments(facts, &draft.media, &[])?);
     }
-    if let Some(quote) = &draft.quote {
-        post.quote = Some(find(facts, plan, quote)?.id);
-    }
-    if post.visibility.is_none() {
-        // Ann chose followers-only before version 4, which stored that only in her preferences. Admission does not read those,
-        // so her post gets its visibility here. Her reply to a followers-only or direct post gets none, so that admission gives
-        // it the parent's visibility and participants.
-        let limit = inherited.filter(|inherited| inherited.is_restricted()).unwrap_or(Visibility::Public);
-        post.visibility = settings::legacy_visibility(facts)?.filter(|stored| *stored > limit);
-    }
-    // Ann's app sends a quote policy with a direct message too. Nobody else can quote that, so the policy is not stored.
-    post.quote_policy.take_if(|_| post.visibility.is_some_and(Visibility::is_restricted));
-    Ok((post, inherited))
+    let quoted = draft.quote.as_ref().map(|quoted| find(facts, plan, quoted)).transpose()?;
+
+    let sources = [&parent, &quoted].map(|source| source.as_ref().map(|source| source.audience));
+    post.reply_to = parent.map(|parent| parent.id).or(post.reply_to);
+    post.quote = quoted.map(|quoted| quoted.id).or(post.quote);
+    Ok((post, sources))
 }
 
 /// The chosen attachments. Each is one of the `current` ones, an upload of the caller, or an attachment

@@ -74,26 +74,17 @@ fn change<T: PartialEq>(plan: &mut Plan, before: &T, after: &T, op: Operation) {
     if before == after { plan.omit(&op) } else { plan.push_derived(op, Condition::UnlessDone) }
 }
 
-/// The visibility of the caller's posts that name none.
+/// The visibility of the caller's posts that name none. Before cluster version 4, it was stored in the preferences.
 pub(super) fn default_visibility(facts: &mut dyn Facts) -> Result<Visibility, Refusal> {
-    Ok(stored_visibility(facts)?.or(legacy_visibility(facts)?).unwrap_or_default())
-}
-
-/// The default in the preferences, where it was stored before cluster version 4, unless the user has set one since.
-pub(super) fn legacy_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {
-    if stored_visibility(facts)?.is_some() {
-        return Ok(None);
+    let defaults = facts.record(Collection::PostingDefaults, RecordKey::Own)?.get::<PostingDefaults>();
+    match defaults.and_then(|defaults| defaults.visibility) {
+        Some(visibility) => Ok(visibility),
+        None => Ok(preferences(facts)?.visibility()),
     }
-    Ok(Some(preferences(facts)?.visibility()))
 }
 
 pub(super) fn preferences(facts: &mut dyn Facts) -> Result<Preferences, Refusal> {
     Ok(Preferences::parse(&text(facts, Collection::Preferences)?))
-}
-
-fn stored_visibility(facts: &mut dyn Facts) -> Result<Option<Visibility>, Refusal> {
-    let defaults = facts.record(Collection::PostingDefaults, RecordKey::Own)?.get::<PostingDefaults>();
-    Ok(defaults.and_then(|defaults| defaults.visibility))
 }
 
 fn text(facts: &mut dyn Facts, collection: Collection) -> Result<String, Refusal> {

@@ -220,6 +220,9 @@ impl RequestBody {
                 capability::FILTER_UPDATES
             }
             Self::Perform { command, .. } if matches!(*command.0, Action::TakeOver(..)) => capability::TAKEOVER,
+            Self::Perform { command, .. } if matches!(*command.0, Action::Boost(..) | Action::Share(..)) => {
+                capability::ONE_AUDIENCE
+            }
             Self::Perform { .. } => capability::COMMANDS,
             Self::Query(Query::Standing(_)) => capability::STANDING,
             Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,

@@ -20,7 +20,7 @@ pub mod v1;
 use serde::{Deserialize, Serialize};
 
 /// The wire version of this build.
-pub const VERSION: u16 = gaggle_base::limits::VERSION_17;
+pub const VERSION: u16 = gaggle_base::limits::VERSION_18;
 /// The wire version since which clients may use the version 2 protocol, whose messages have tagged fields.
 #[doc(hidden)]
 pub const TAGGED_SINCE: u16 = 4;

@@ -21,6 +21,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::Place;
 use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, PostView, Query, Timeline, Visibility, reads};
+use gaggle_client::v2::{Extent, QuotePolicy};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::account::{Account, Accounts, account};
@@ -145,6 +146,7 @@ impl Archive {
             self.files.extend(attachments.iter().filter_map(|attachment| media_file(&attachment.files)));
             items.push(json!({
                 "scheduled_at": wall_time(at), "text": post.text.as_str(), "visibility": post.visibility,
+                "local_only": post.extent() == Extent::Members,
                 "spoiler_text": post.presentation.and_then(|how| how.warning), "poll": post.poll.map(|poll| poll.options),
                 "attachment": Vec::from_iter(attachments.iter().filter_map(document)),
             }));
@@ -221,7 +223,13 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let followers = json!(format!("{actor}/followers"));
     let mentioned = items(&entity["mentions"]).map(|mention| mention["url"].clone());
     // Whatever imports the archive would publish a post for members only.
-    let visibility = post.details.members_only.map_or(post.visibility(), |_| Visibility::Private);
+    let visibility =
+        post.details.members_only.map_or(post.visibility(), |_| post.visibility().max(Visibility::Private));
+    let can_quote = match post.details.quote_policy.unwrap_or_default() {
+        QuotePolicy::Public if !visibility.is_restricted() => everybody.clone(),
+        QuotePolicy::Followers if !visibility.is_restricted() => followers.clone(),
+        _ => json!(actor),
+    };
     let (to, cc): (Vec<Value>, Vec<Value>) = match visibility {
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
         Visibility::Unlisted => (vec![followers], [everybody].into_iter().chain(mentioned).collect()),
@@ -236,6 +244,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
         "id": uri, "type": "Note", "summary": post.warning(), "published": entity["created_at"],
         "inReplyTo": post.details.reply_to.as_ref().map(|parent| post_uri(base, parent)),
         "url": entity["url"], "attributedTo": actor, "to": to, "cc": cc, "sensitive": entity["sensitive"],
+        "interactionPolicy": {"canQuote": {"automaticApproval": [can_quote]}},
         "content": entity["content"], "tag": tags.collect::<Vec<_>>(),
         "attachment": post.attachments().iter().filter_map(document).collect::<Vec<_>>(),
     });

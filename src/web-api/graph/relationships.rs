@@ -13,13 +13,12 @@ use crate::common::users::{
 use gaggle_base::id::Language;
 use gaggle_client::v2::personal::{AccountOptions, FollowOptions, MuteOptions, Note};
 use gaggle_client::v2::{Action, Collection, FollowState, Operation, RecordKey, Related, Value};
-use gaggle_client::v2::{Query, if_upgraded};
 use gaggle_web::entities::relationship::relationship;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, Verbatim};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
-use gaggle_web::server::caller::{Caller, User};
+use gaggle_web::server::caller::User;
 
 pub(crate) fn routes() -> ApiRoutes {
     let set = |collection: Collection, value: Value| {
@@ -38,8 +37,8 @@ pub(crate) fn routes() -> ApiRoutes {
         .post("/api/v1/accounts/{id}/unpin", Scope("write:accounts"), set(Collection::FeaturedAccount, Value::Off))
         .post("/api/v1/accounts/{id}/note", Scope("write:accounts"), note)
         .post("/api/v1/accounts/{id}/unmute", Scope("write:mutes"), set(Collection::Mute, Value::Off))
-        .post("/api/v1/accounts/{id}/block", Scope("write:blocks"), block)
-        .post("/api/v1/accounts/{id}/unblock", Scope("write:blocks"), unblock)
+        .post("/api/v1/accounts/{id}/block", Scope("write:blocks"), |user, id| change(user, id, Action::Block))
+        .post("/api/v1/accounts/{id}/unblock", Scope("write:blocks"), set(Collection::Block, Value::Off))
         .post("/api/v1/accounts/{id}/remove_from_followers", Scope("write:follows"), |user, id| {
             change(user, id, |name| Action::Operations(vec![Operation::RemoveFollower(name)]))
         })
@@ -143,40 +142,6 @@ async fn note(User(caller): User, Path(id): Path<String>, Params(params): Params
     let value = if text.trim().is_empty() { Value::Off } else { Value::of(&Note { text }) };
     caller.client.put(Collection::AccountNote, RecordKey::Account(name.clone()), value).await?;
     relationship_response(&caller, &name).await
-}
-
-/// Blocks an account, and ends the follows in both directions.
-async fn block(User(caller): User, Path(id): Path<String>) -> ApiResult {
-    let name = user_ref(&id)?;
-    caller.client.perform(Action::Block(name.clone())).await?;
-    if let Some(removal) = removal_if_blocked(&caller, &name).await? {
-        if_upgraded(caller.client.write_all(vec![removal]).await)?;
-    }
-    caller.gateway.forget(&caller.me()?.name);
-    relationship_response(&caller, &name).await
-}
-
-/// Lifts a block. One that the CLI or an earlier release has made only suspends a follow, which must not return.
-async fn unblock(User(caller): User, Path(id): Path<String>) -> ApiResult {
-    let name = user_ref(&id)?;
-    let lift = Operation::set_account(Collection::Block, name.clone(), Value::Off);
-    // They are one command, because only the first write of a request is checked for being late.
-    if let Some(removal) = removal_if_blocked(&caller, &name).await?
-        && if_upgraded(caller.client.write_all(vec![lift.clone(), removal]).await)?.is_some()
-    {
-        caller.gateway.forget(&caller.me()?.name);
-        return relationship_response(&caller, &name).await;
-    }
-    change(User(caller), Path(id), |_| Action::Operations(vec![lift])).await
-}
-
-/// What ends the follow or request of a blocked local account. A block itself ends those of a remote account.
-async fn removal_if_blocked(caller: &Caller, name: &str) -> ApiResult<Option<Operation>> {
-    if !relationship_with(caller, name).await?.blocked {
-        return Ok(None);
-    }
-    let found = caller.client.profiles(Query::Profiles(vec![name.to_owned()])).await?;
-    Ok(found.iter().all(|profile| profile.remote.is_none()).then(|| Operation::RemoveFollower(name.to_owned())))
 }
 
 /// Sends a command about an account, and responds with the new relationship.

@@ -5,14 +5,11 @@ use axum::http::Uri;
 use serde::Deserialize;
 
 use crate::common::commands::{perform, post_ref, read_scope, returned_post};
-use crate::common::paging::{Page, PageParams};
-use crate::common::posts::{at, find, scan, status_response};
+use crate::common::paging::PageParams;
+use crate::common::posts::{at, find, status_response};
 use crate::common::users::related_response;
 use crate::common::writes::toggle;
-use gaggle_base::time::Hlc;
-use gaggle_client::v2::{
-    Action, Collection, Operation, PostView, RecordKey, Related, Timeline, Value, Visibility, reads,
-};
+use gaggle_client::v2::{Action, Collection, Operation, PostView, RecordKey, Related, Value, Visibility, reads};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -88,68 +85,13 @@ struct BoostParams {
 
 /// Boosts a post, and responds with the boost.
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
-    let post = find(&caller.client, &id).await?;
-    caller.check_read_scope(&post)?;
-    match params.visibility.filter(|wanted| wanted.is_restricted() && *wanted > post.visibility()) {
-        Some(Visibility::Private) => caller.client.require(gaggle_base::capability::NARROW_AUDIENCES).await?,
-        Some(_) => return Err(ApiError::unsupported("direct boosts")),
-        None => {}
-    }
-    let on = Operation::set_post(Collection::Boost, post.post_id(), Value::On);
-    // The visibility comes first, so that no host shows another boost as public. A repeat keeps that of the first boost.
-    let is_repeat = post.details.marks.contains(&Collection::Boost);
-    let mut ops = vec![on];
-    if !post.visibility().is_restricted() {
-        // A repeat has the same steps as a first boost, so that a retry finds both of them.
-        ops.insert(
-            0,
-            if is_repeat {
-                kept_visibility(&caller, &post).await?
-            } else {
-                boost_visibility(&post, params.visibility)?
-            },
-        );
-    }
-    caller.client.write_all(ops).await?;
-    let boost = match boosted_at(&caller, &post).await.filter(|_| !is_repeat) {
-        Some(timestamp) => at(&caller.client, timestamp).await,
-        None => earlier_boost(&caller, &post).await,
+    let outcome = perform(&caller, Action::Boost(post_ref(&id)?, read_scope(&caller), params.visibility)).await?;
+    let returned = match returned_post(&caller, outcome).await {
+        // An undo has followed the first attempt, or the primary is of the last release.
+        Err(error) if error.is_not_found() => find(&caller.client, &id).await?,
+        returned => returned?,
     };
-    match boost {
-        Ok(Some(boost)) => status_response(&caller, &boost).await,
-        // The boost has another timestamp if a host that crashed had accepted it too.
-        Ok(None) | Err(_) => updated(&caller, &post).await,
-    }
-}
-
-/// The write that gives a boost of a post its visibility, if that differs from the post.
-fn boost_visibility(post: &PostView, wanted: Option<Visibility>) -> ApiResult<Operation> {
-    let value = match wanted.filter(|wanted| *wanted != post.visibility()) {
-        Some(wanted) => Value::Text(wanted.name().parse().map_err(ApiError::internal)?),
-        // An earlier boost may have left a value.
-        None => Value::Off,
-    };
-    Ok(Operation::set_post(Collection::BoostVisibility, post.post_id(), value))
-}
-
-/// The write that leaves the visibility of the user's boost as it is.
-async fn kept_visibility(caller: &Caller, post: &PostView) -> ApiResult<Operation> {
-    boost_visibility(post, earlier_boost(caller, post).await?.and_then(|boost| boost.details.boost_visibility))
-}
-
-/// The timestamp of the user's boost of a post, if the cluster can look it up.
-async fn boosted_at(caller: &Caller, post: &PostView) -> Option<Hlc> {
-    let user = caller.me().ok()?.user;
-    let key = RecordKey::Post(post.post_id());
-    Some(caller.gateway.client().dated_account_record(user, Collection::Boost, key).await.ok()??.0)
-}
-
-/// The user's existing boost of a post.
-async fn earlier_boost(caller: &Caller, post: &PostView) -> ApiResult<Option<PostView>> {
-    let me = &caller.me()?.name;
-    let is_it = |one: &PostView| one.details.boosted_by.as_ref() == Some(me) && one.post_id() == post.post_id();
-    let page = Page::between(post.details.created, Hlc(u64::MAX), 1);
-    Ok(scan(caller, &page, &[Timeline::Profile(me.clone())], is_it).await?.posts.pop())
+    status_response(&caller, &returned).await
 }
 
 /// The accounts that have favourited or boosted a post.

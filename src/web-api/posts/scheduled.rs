@@ -10,6 +10,7 @@ use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::PageOf;
 use gaggle_client::text::Format;
+use gaggle_client::v2::Extent;
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Timeline, Value, key_of, reads};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_web::entities::account::default_visibility;
@@ -86,6 +87,9 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
         Some(quoted) => caller.client.page(Timeline::One(quoted), PageOf::Newest { before: None }, 1).await?.pop(),
         None => None,
     };
+    let is_for_members = post.extent() == Extent::Members;
+    let is_local_only = is_for_members || parent.iter().chain(&quoted).any(|source| source.details.is_local_only());
+
     let options = post.presentation.as_deref().cloned().unwrap_or_default();
     let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
     Ok(json!({
@@ -107,8 +111,8 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
             "quoted_status_id": quoted.map(|quoted| ids::of_timestamp(quoted.details.created)),
             "quote_approval_policy": post.quote_policy,
             "language": options.language,
-            "local_only": post.local_only,
-            "members_only": post.members_only,
+            "local_only": is_local_only.then_some(true),
+            "members_only": is_for_members.then_some(true),
             "content_type": Format::of(post.is_markdown).media_type(),
             "application_id": 0,
             "scheduled_at": null,

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::common::attachments::AttachmentParams;
-use crate::common::commands::{perform, perform_as, post_ref, returned_post};
+use crate::common::commands::{perform, perform_as, post_ref, read_scope, returned_post};
 use crate::common::formats;
 use crate::common::posts::{find, lookup, status_response, statuses_response};
 use crate::posts::polls::PollParams;
@@ -23,8 +23,8 @@ use gaggle_base::{capability, convert, limits};
 use gaggle_client::text::{Format, Syntax, TextLimit, Written, remote_mentions};
 use gaggle_client::v2::Defaults;
 use gaggle_client::v2::{
-    Action, Change, Client, Collection, Draft, KEYED_PREFIX, NewPost, Operation, PostRef, PostView, Revision, Timeline,
-    Value, Visibility,
+    Action, Audience, Change, Client, Collection, Draft, Extent, KEYED_PREFIX, NewPost, Operation, PostRef, PostView,
+    Revision, Timeline, Value, Visibility,
 };
 use gaggle_client::{PageOf, PostId, Presentation};
 use gaggle_web::compat;
@@ -53,6 +53,7 @@ pub(crate) fn routes() -> ApiRoutes {
         .in_one_call()
         .put("/api/v1/statuses/{id}", Scope("write:statuses"), edit)
         .delete("/api/v1/statuses/{id}", Scope("write:statuses"), destroy)
+        .post("/api/gaggle/statuses/{id}/share", Scope("write:statuses"), share)
         .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
         .get("/api/v1/statuses/{id}/source", Scope("read:statuses"), source)
         .post("/api/gaggle/statuses/preview", Scope("write:statuses"), preview)
@@ -124,21 +125,24 @@ struct StatusParams {
     language: Option<String>,
     visibility: Option<Visibility>,
     in_reply_to_id: Option<String>,
-    /// Whether the post stays on a site that federates. An edit can only turn it off.
+    /// Whether only the site's accounts may read the post.
+    members_only: Option<bool>,
+    /// The same, as GoToSocial and Hometown call it.
     local_only: Option<bool>,
     /// GoToSocial's older spelling of the opposite.
     federated: Option<bool>,
-    /// Whether only the site's accounts may read it. An edit cannot change that.
-    members_only: Option<bool>,
     /// The ids of the accounts that the app has shown to its user as the recipients.
     #[serde(deserialize_with = "gaggle_web::params::present")]
     allowed_mentions: Option<Vec<String>>,
 }
 
 impl StatusParams {
-    /// Whether a new post stays on the site.
-    fn stays(&self) -> Option<bool> {
-        self.members_only.filter(|is_set| *is_set).or(self.local_only).or(self.federated.map(|leaves| !leaves))
+    fn is_for_members(&self) -> bool {
+        self.members_only == Some(true) || self.is_local_only()
+    }
+
+    fn is_local_only(&self) -> bool {
+        self.local_only == Some(true) || self.federated == Some(false)
     }
 
     /// The post's presentation, with the defaults for whatever the app did not send.
@@ -160,14 +164,16 @@ impl StatusParams {
         Ok((presentation != Presentation::default()).then(|| Box::new(presentation)))
     }
 
-    /// The visibility after an edit. An edit can only switch between public and unlisted, which have the same audience.
+    /// The visibility that an edit asks for. It may unlist a post, but cannot change who can read it.
+    ///
+    /// Apps repeat `local_only=false` whatever the status says, so that asks for nothing.
     fn edited_visibility(&self, post: &PostView) -> ApiResult<Visibility> {
-        let before = post.visibility();
+        let Audience { visibility: before, extent } = post.details.audience();
         let after = self.visibility.unwrap_or(before);
-        let is_for_members = post.details.members_only.is_some();
-        let changes_readers =
-            !before.is_restricted() && self.members_only.is_some_and(|wanted| wanted != is_for_members);
-        if changes_readers || (after != before && after.max(before).is_restricted()) {
+        let changes_visibility = after != before && after.max(before).is_restricted();
+        let changes_members = self.members_only.is_some_and(|wanted| wanted != (extent == Extent::Members));
+        let takes_back = self.is_local_only() && extent == Extent::Everywhere;
+        if changes_visibility || takes_back || (changes_members && !before.is_restricted()) {
             return Err(ApiError::invalid("An edit cannot change who can see a post. Delete it and post it again"));
         }
         Ok(after)
@@ -211,9 +217,9 @@ async fn find_mentioned(
     text: PostText,
     format: Format,
     visibility: Visibility,
-    local_only: Option<bool>,
+    leaves_site: bool,
 ) -> ApiResult<PostText> {
-    if caller.gateway.federation.is_none() || local_only == Some(true) {
+    if caller.gateway.federation.is_none() || !leaves_site {
         return Ok(text);
     }
     let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str(), format)).await;
@@ -271,7 +277,7 @@ async fn create(
     let parent = params.in_reply_to_id.as_deref().map(post_ref).transpose()?;
     let quoted = quote.quoted()?;
     let is_markdown = formats::flag(&caller, params.content_type.as_deref()).await?;
-    let members_only = params.members_only.filter(|is_set| *is_set);
+    let members_only = params.is_for_members().then_some(true);
     if members_only.is_some() {
         caller.client.require(capability::NARROW_AUDIENCES).await?;
     }
@@ -285,8 +291,8 @@ async fn create(
     let (mut text, warning) = params.text(&caller, format, params.limit(&caller).await, media.len())?;
     if later.is_some() || has_handles {
         let visibility = params.visibility.unwrap_or(default_visibility(caller.me()?));
-        text = find_mentioned(&caller, text, format, visibility, params.stays()).await?;
-    } else if params.stays() != Some(true) {
+        text = find_mentioned(&caller, text, format, visibility, members_only.is_none()).await?;
+    } else if members_only.is_none() {
         // Until a site that has just turned federation on is ready, its posts would stay here.
         Site::when_ready(&caller.gateway).await;
     }
@@ -299,7 +305,6 @@ async fn create(
     let mut post = build!(NewPost {
         app: apps::for_post(&caller.gateway, caller.token.as_ref().filter(|_| later.is_none()).and_then(Token::app))
             .await,
-        local_only: params.stays().filter(|stays| *stays && caller.gateway.federation.is_some()),
         presentation: params.presentation(warning, params.visibility, Presentation::default())?,
         visibility: params.visibility,
         poll: poll.for_new()?,
@@ -349,16 +354,27 @@ async fn edit(
     let before = Presentation { sensitive: false, ..before };
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
     let poll = poll.for_edit(&shown)?;
-    let is_shared =
-        params.local_only == Some(false) && shown.details.federated.is_none() && caller.gateway.federation.is_some();
-    let stays = !is_shared && shown.details.federated.is_none();
-    let text = find_mentioned(&caller, text, format, Visibility::Public, Some(stays)).await?;
-    let federated = is_shared.then(Box::default);
-    let revision = Revision::from_parts(
-        post,
-        build!(Change { text: Some(text), is_markdown, presentation, poll, federated, ..Change::default() }),
-    );
+    let leaves_site = shown.details.audience().extent == Extent::Everywhere;
+    let text = find_mentioned(&caller, text, format, Visibility::Public, leaves_site).await?;
+    let change = build!(Change { text: Some(text), is_markdown, presentation, poll, ..Change::default() });
+    let revision = Revision::from_parts(post, change);
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
+    status_response(&caller, &returned_post(&caller, outcome).await?).await
+}
+
+/// Lets other servers have a post that was imported, or written while the site did not federate.
+async fn share(User(caller): User, Path(id): Path<String>) -> ApiResult {
+    let post = find(&caller.client, &id).await?;
+    caller.check_read_scope(&post)?;
+    if post.post_id().author == caller.user()? && post.details.audience().extent == Extent::Site {
+        // The accounts that it mentions get the post only if this site knows them.
+        let text = PostText::stored(post.source().to_owned());
+        if let Ok(text) = text {
+            find_mentioned(&caller, text, post.format(), Visibility::Public, true).await?;
+        }
+    }
+
+    let outcome = perform(&caller, Action::Share(PostRef::Permanent(post.post_id()), read_scope(&caller))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 

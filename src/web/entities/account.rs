@@ -247,7 +247,7 @@ fn as_local<'a>(profile: &'a Profile, base: &str, site: &SitePictures) -> Entity
         show_media_replies: true,
         show_featured: false,
         feature_approval: Approval::DENIED,
-        noindex: profile.noindex.is_some() || !preferences.discoverable,
+        noindex: is_unindexed(profile),
         emojis,
         roles: role::badges(profile.role),
         fields: fields(profile, &preferences, base),
@@ -302,6 +302,11 @@ pub fn editable_profile(profile: &Profile, base: &str, site: &SitePictures) -> V
         "show_featured": shown.show_featured,
         "attribution_domains": Vec::from_iter(profile.extras.iter().flat_map(|extras| &extras.attribution_domains)),
     })
+}
+
+/// Whether search engines must not index an account's pages.
+pub(crate) fn is_unindexed(profile: &Profile) -> bool {
+    profile.noindex.is_some() || !Preferences::of(profile).discoverable
 }
 
 /// The `CredentialAccount` entity: an account with the settings that only its owner sees.

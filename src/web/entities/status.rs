@@ -60,10 +60,10 @@ pub struct Status<'a> {
     quote: Option<Value>,
     quote_approval: Approval,
     tagged_collections: [(); 0],
-    /// Set if other servers may know the post.
+    /// Apps repeat it in a redraft. It is absent where every new post stays on the site, so that they ask for nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
     local_only: Option<bool>,
-    /// Set if only the site's accounts may read the post, although it is public or unlisted.
+    /// Set if only the site's accounts may read the post.
     #[serde(skip_serializing_if = "Option::is_none")]
     members_only: Option<bool>,
 }
@@ -219,7 +219,7 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         quote: details.quote.as_ref().map(|one| quote(post, one, accounts, base)),
         quote_approval: Approval::of_quotes(details),
         tagged_collections: [],
-        local_only: details.federated.as_ref().map(|_| false).or(details.members_only),
+        local_only: details.federated.as_ref().map(|_| false).or(details.is_local_only().then_some(true)),
         members_only: details.members_only,
         id,
     })

@@ -10,6 +10,7 @@ use gaggle_base::convert::{self, is_unseen};
 use gaggle_base::id::{PostText, UserId};
 use gaggle_base::time::Wall;
 use gaggle_base::{capability, limits};
+use gaggle_client::v2::WebVisibility;
 use gaggle_client::v2::federation_model::{AccountState, ActorDraft, Received};
 use gaggle_client::v2::remote::{
     Body, BodyPart, Migration, RemoteActor, RemoteDetails, RemoteEmoji, RemoteProfile, fetch_may_predate, remote_id,
@@ -63,6 +64,7 @@ impl Remote {
             display_name: shown.display_name.parse().ok(),
             about: shown.about.parse().ok(),
             indexable: shown.search_opt_out.is_none(),
+            web_visibility: None,
         };
         write(&self.client, draft, &profile).await
     }
@@ -168,6 +170,11 @@ pub(super) async fn store_with(
             .for_each(|details| details.hides_follows = details.hides_follows.filter(|hides| *hides));
     }
     let mut draft = draft(actor, handle.clone());
+    if let Some(hides) = actor.hides_from_visitors
+        && site.client.supports(capability::ONE_AUDIENCE).await?
+    {
+        draft.web_visibility = Some(WebVisibility::hiding(hides));
+    }
     let client = site.client.as_remote(uri);
     if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
         while client.perform(Action::Receive(Received::Return(Box::new(draft.actor.clone())))).await?.has_more {}
@@ -198,6 +205,7 @@ pub fn draft(actor: &Actor, handle: String) -> ActorDraft {
         display_name: cut(&actor.name.replace(is_unseen, ""), limits::DISPLAY_NAME_CHARS_MAX, usize::MAX),
         about: cut(&actor.summary_text, limits::ABOUT_CHARS_MAX, limits::REMOTE_TEXT_BYTES_MAX),
         indexable: actor.indexable,
+        web_visibility: None,
     }
 }
 

@@ -9,6 +9,7 @@ use crate::entities::attachment::original_url;
 use crate::entities::{emoji, status, tag};
 use crate::error::ApiResult;
 use crate::former::post_uri;
+use gaggle_base::capability;
 use gaggle_base::id::{Language, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::PostId;
@@ -57,7 +58,7 @@ pub(super) async fn key_alone(site: &Site, account: &FormerAccount) -> ApiResult
 
 pub(super) async fn actor(
     site: &Site,
-    AccountState { profile, migration, is_suspended, .. }: &AccountState,
+    AccountState { profile, migration, is_suspended, version, .. }: &AccountState,
 ) -> ApiResult<Json> {
     let user = profile.user;
     let id = site.account_uri(user);
@@ -87,6 +88,9 @@ pub(super) async fn actor(
         locked: profile.locked,
         discoverable: preferences.discoverable,
         indexable: profile.search_opt_out.is_none(),
+        // A primary of the last release does not report that choice.
+        hides_from_visitors: (*version >= Some(capability::ONE_AUDIENCE))
+            .then(|| profile.web_visibility.unwrap_or_default().hides()),
         published: Some(profile.created_at().0),
         icon: picture(profile.avatar.as_deref()),
         image: picture(profile.header.as_deref()),

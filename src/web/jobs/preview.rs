@@ -53,6 +53,12 @@ async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPrev
     if !page.status.is_success() || !["text/html", "application/xhtml+xml"].iter().any(|html| kind.starts_with(html)) {
         return None;
     }
+    // Who may read the preview of one of this site's posts follows from its link, which a redirect would disguise.
+    let is_own = |url: &Url| gateway.base_of_host(gaggle_federation::authority(url).as_ref()).is_some();
+    if is_own(&page.url) && !is_own(&url) && page.url.path().starts_with("/@") {
+        return None;
+    }
+
     let parse = move || page_summary::read(&page.body, &kind);
     let Summary { preview, image, image_description } = spawn_blocking(parse).await.ok()??;
     let image = match image.and_then(|image| page.url.join(&image).ok()).filter(|url| !is_reserved(url)) {

@@ -7,7 +7,7 @@ import { get, put } from "./api.js";
 import { Options, useCompletion } from "./completion.js";
 import { ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
-import { AudienceHint, LocalSwitch, VisibilityMark, VisibilitySelect, audienceParams, defaultVisibility, isWider, replyMentions, replyVisibility, visibilityOf } from "./components/visibility.js";
+import { AudienceHint, AudienceMarks, MembersSwitch, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
 import { AttachButton, DraftAttachments, fileHandlers, mediaOf, mediaOfStatus, mediaText } from "./composer/attach.js";
 import { FormatSwitch, MARKDOWN, MarkdownHint, defaultFormat, withoutCode } from "./composer/format.js";
 import { LanguageSelect, defaultLanguage } from "./composer/language.js";
@@ -15,7 +15,7 @@ import { ScheduleButton, ScheduleField, schedule } from "./composer/schedule.js"
 import { content } from "./content.js";
 import { closeDialog, openAnswer, openDialog, untilClosed } from "./dialog.js";
 import { icon } from "./icons.js";
-import { federates, isLocalOnly, serverIn } from "./lib/federation.js";
+import { federates, serverIn } from "./lib/federation.js";
 import { directionOf, locale, t } from "./lib/i18n.js";
 import { HIGHEST_LIMIT, LOWEST_LIMIT, postLength } from "./lib/length.js";
 import { mentionsIn, noSuchAccount, unknownRecipient, useUnknownNames, withoutMentions } from "./lib/mentions.js";
@@ -57,8 +57,11 @@ function draftOf(purpose) {
 /** A change that was begun belongs to the text that it changes. */
 const editOf = ({ id, edited_at: at }) => `edit ${id} ${at ?? ""}`;
 
+/** @type {(purpose: string) => boolean} */
+const hasContent = (purpose) => ["", " media", " poll"].some((part) => draftOf(purpose + part).value !== "");
+
 /** Whether an answer to a post was begun. */
-export const isBegun = (id) => Boolean(me.value) && ["", " media", " poll"].some((part) => draftOf(`reply ${id}${part}`).value !== "");
+export const isBegun = (id) => Boolean(me.value) && hasContent(`reply ${id}`);
 
 /** Adds a text to a new post that was begun, unless it stands there. A mention alone was begun from a profile, and left. */
 function begin(text) {
@@ -72,9 +75,9 @@ function begin(text) {
 /** Begins with a text behind its warning, if nothing was begun for this purpose. */
 function beginWith(purpose, text, warning = "", visibility = "", media = undefined, poll = "") {
   const draft = draftOf(purpose);
-  if (draft.value) return;
+  if (hasContent(purpose)) return;
   if (poll) draftOf(`${purpose} poll`).set(poll);
-  if (media && !draftOf(`${purpose} media`).value) draftOf(`${purpose} media`).set(mediaText(media));
+  if (media) draftOf(`${purpose} media`).set(mediaText(media));
   if (visibility) draftOf(`${purpose} visibility`).set(visibility);
   draft.set(text);
   draftOf(`${purpose} warning`).set(warning);
@@ -109,8 +112,7 @@ export const reply = (id) => openDialog(t("Reply"), () => editorFor(id));
  * Opens a dialog to quote a post. The quote starts no wider than that post.
  * @param {{ id: string, visibility: string }} status
  */
-export function quote(status) {
-  const [{ id }, visibility] = [status, visibilityOf(status)];
+export function quote({ id, visibility }) {
   const purpose = `quote ${id}`;
   beginWith(purpose, "", "", isWider(defaultVisibility(), visibility) ? visibility : "");
   openDialog(t("Quote"), () => editorFor(undefined, purpose, closeDialog, id));
@@ -134,10 +136,12 @@ export function writeAgain(loading) {
   const reading = Promise.resolve(loading).then(async (item) => [item, await readPost(item.reply)]);
   openAnswer(loading.isRedraft || loading instanceof Promise ? t("New post") : t("Edit and retry"), reading, ([item, question]) => {
     const { text, warning, visibility } = item;
+    if (!hasContent(changeOf(item))) {
+      draftOf(`${changeOf(item)} language`).set(item.language ?? "");
+      draftOf(`${changeOf(item)} local`).set(item.localOnly ? "yes" : "");
+      draftOf(`${changeOf(item)} format`).set(item.format ?? "");
+    }
     beginWith(changeOf(item), text, warning, visibility, item.media, JSON.stringify(item.poll));
-    draftOf(`${changeOf(item)} language`).set(item.language ?? "");
-    draftOf(`${changeOf(item)} local`).set(item.localOnly ? "yes" : "");
-    draftOf(`${changeOf(item)} format`).set(item.format ?? "");
     const onDone = () => {
       dropRefused(item);
       closeDialog();
@@ -186,7 +190,7 @@ function Quoted({ id }) {
   return html`<blockquote>
     <${Avatar} of=${account} size=${28} />
     <div>
-      <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${VisibilityMark} value=${visibilityOf(shown)} />
+      <b>${richNameOf(account)}</b> <span class="acct">@${account.acct}</span> <${AudienceMarks} of=${shown} />
       <div class="text" dir="auto">${warning ? withEmoji(warning, emojis) : content(ownContent(shown), emojis, shown)}</div>
     </div>
   </blockquote>`;
@@ -220,7 +224,7 @@ export function Compose({
   quotePolicy,
   purpose = purposeOf(changed, parent),
   to,
-  only = changed && visibilityOf(changed),
+  only = changed?.visibility,
   isFocused = false,
   onDone,
 }) {
@@ -232,11 +236,15 @@ export function Compose({
   const [isEmptied, setEmptied] = useState(false);
   const text = typed || (isEmptied ? "" : start);
   const visibilityDraft = draftOf(`${purpose} visibility`);
+  const localDraft = draftOf(`${purpose} local`);
+  // Release 0.1.17 has stored a fifth visibility.
+  if (visibilityDraft.value === "members") {
+    localDraft.set("yes");
+    visibilityDraft.set("public");
+  }
   const chosen = useSignal(visibilityDraft);
   const usual = parent ? replyVisibility(repliedTo) : defaultVisibility();
-  // A reply to a post for members only, or a quote of one, is never wider.
-  const isInherited = Boolean(useSignal(signalOf(quoted))?.members_only || repliedTo?.members_only);
-  const visibility = only ?? visibilityOf({ visibility: chosen || usual, members_only: isInherited });
+  const visibility = only ?? (chosen || usual);
   const formatDraft = draftOf(`${purpose} format`);
   const format = useSignal(formatDraft) || usualFormat;
   const mediaDraft = draftOf(`${purpose} media`);
@@ -255,11 +263,12 @@ export function Compose({
   const time = useSignal(timeDraft);
   const languageDraft = draftOf(`${purpose} language`);
   const language = useSignal(languageDraft) || (changed ? changed.language : repliedTo?.language || defaultLanguage());
-  const localDraft = draftOf(`${purpose} local`);
   const localOnly = useSignal(localDraft) ? true : undefined;
-  const hasLocalSwitch = (useSignal(federates) || localOnly) && !only && visibility !== "members";
-  // A reply to a local-only post stays on the site too.
-  const mustStay = isLocalOnly(changed ?? repliedTo);
+  // An edit, a reply and a quote stay where their post does.
+  const sources = [changed ?? repliedTo, useSignal(signalOf(quoted))];
+  const isInherited = sources.some((source) => source?.members_only);
+  const isForMembers = Boolean(localOnly) || isInherited;
+  const stays = useSignal(federates) && (isForMembers || sources.some((source) => source?.local_only));
   const [isPicking, setPicking] = useState(false);
   const [wasFocused, setFocused] = useState(false);
   const [isWarning, setWarning] = useState(Boolean(warning));
@@ -314,7 +323,7 @@ export function Compose({
   const addressed = (words) => [...(to ?? []).map(({ acct }) => `@${acct}`), words].join(" ").trim();
   const written = addressed(body);
   const unknown = useUnknownNames(text === start ? "" : withoutCode(text, format));
-  const unreached = localOnly || mustStay || visibility === "members" ? mentionsIn(withoutCode(written, format)).filter(serverIn) : [];
+  const unreached = stays ? mentionsIn(withoutCode(written, format)).filter(serverIn) : [];
   const isMisaddressed = visibility === "direct" && !changed && (unreached.length > 0 || (!parent && unknownRecipient(written, unknown)));
   const shown = isWarning ? warning.trim() : "";
   const members = to ?? (repliedTo?.visibility === "direct" && [repliedTo.account, ...repliedTo.mentions]);
@@ -356,7 +365,7 @@ export function Compose({
     } else if (time) {
       setBusy(true);
       try {
-        await schedule(time, { status: written, content_type: format, spoiler_text: shown, in_reply_to_id: parent, ...audienceParams(visibility), language, poll, quoted_status_id: quoted, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) });
+        await schedule(time, { status: written, content_type: format, spoiler_text: shown, in_reply_to_id: parent, visibility, language, poll, quoted_status_id: quoted, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) });
       } catch (error) {
         return notice.set(error.message);
       } finally {
@@ -463,8 +472,7 @@ export function Compose({
       ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}
       ${isAsking && outsiders.length > 0 && html`<${Outsiders} names=${outsiders} onAdd=${() => publish(written)} onOmit=${() => publish(addressed(withoutMentions(body, outsiders)))} onCancel=${stopAsking} />`}
       ${unreached.map((name) => html`<p class="audience-hint widened" role="status">${t("@{name} is on another server, and will not get this post.", { name })}</p>`)}
-      ${hasLocalSwitch && (localOnly || mustStay) && html`<p class="audience-hint" role="status">${t("This post is not sent to other servers.")}</p>`}
-      ${!to && html`<${AudienceHint} id=${`${list}-audience`} value=${visibility} parent=${repliedTo} />`}
+      ${!to && html`<${AudienceHint} id=${`${list}-audience`} value=${visibility} isForMembers=${isForMembers} stays=${stays} parent=${repliedTo} />`}
     </div>
     <footer>
       <${AttachButton} draft=${mediaDraft} />
@@ -485,7 +493,7 @@ export function Compose({
       </button>
       <${FormatSwitch} format=${format} onChange=${(now) => formatDraft.set(now)} />
       ${!only && html`<${ScheduleButton} draft=${timeDraft} />`}
-      ${hasLocalSwitch && html`<${LocalSwitch} isOn=${Boolean(localOnly) || mustStay} onToggle=${mustStay ? undefined : () => localDraft.set(localOnly ? "" : "yes")} />`}
+      ${(!only || isForMembers) && html`<${MembersSwitch} isOn=${isForMembers} onToggle=${only || isInherited ? undefined : () => localDraft.set(localOnly ? "" : "yes")} />`}
       ${!to && html`<${VisibilitySelect} value=${visibility} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => visibilityDraft.set(now)} />`}
       <${LanguageSelect} value=${language ?? ""} onChange=${(now) => languageDraft.set(now)} />
       <${Count} length=${length} max=${limit.chars} />

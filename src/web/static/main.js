@@ -6,7 +6,7 @@ import { AccountMenu } from "./account.js";
 import { isReached, leaveDead } from "./api.js";
 import { ViewPlaceholder } from "./components/placeholders.js";
 import { SearchField } from "./components/search-field.js";
-import { VisibilityMark } from "./components/visibility.js";
+import { AudienceMarks } from "./components/visibility.js";
 import { Compose, dropRefused, write, writeAgain } from "./compose.js";
 import { Dialogs } from "./dialog.js";
 import { keepForOffline } from "./home/offline.js";
@@ -288,9 +288,9 @@ function OnTheirWay() {
   const waiting = useOutbox().filter((item) => (item.text || item.media) && !item.refusal);
   if (!useLasting(waiting.length > 0)) return null;
   return waiting.map(
-    ({ key, text, visibility }) =>
+    ({ key, text, visibility, localOnly }) =>
       html`<section class="refused on-its-way" role="status" key=${key}>
-        <p><span class="busy" aria-hidden="true"></span> <b>${t("Sending…")}</b> <${VisibilityMark} value=${visibility} /></p>
+        <p><span class="busy" aria-hidden="true"></span> <b>${t("Sending…")}</b> <${AudienceMarks} of=${{ visibility, local_only: localOnly, members_only: localOnly }} /></p>
         <blockquote dir="auto">${text}</blockquote>
       </section>`,
   );
@@ -302,7 +302,7 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>${item.isRedraft ? t("Draft of a deleted post") : t("Your post could not be sent:")}</b> ${!item.isRedraft && item.refusal} <${VisibilityMark} value=${item.visibility} /></p>
+        <p><b>${item.isRedraft ? t("Draft of a deleted post") : t("Your post could not be sent:")}</b> ${!item.isRedraft && item.refusal} <${AudienceMarks} of=${{ visibility: item.visibility, local_only: item.localOnly, members_only: item.localOnly }} /></p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
           <button class="quiet-button" onClick=${() => dropRefused(item)}>${t("Discard")}</button>

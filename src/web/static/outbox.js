@@ -3,7 +3,7 @@
 // is sent.
 
 import { Refusal, post, remove } from "./api.js";
-import { audienceParams, defaultVisibility } from "./components/visibility.js";
+import { defaultVisibility } from "./components/visibility.js";
 import { t } from "./lib/i18n.js";
 import { mentionsIn, noSuchAccount, unknownAmong, unknownRecipient } from "./lib/mentions.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
@@ -23,6 +23,8 @@ const read = () =>
   Object.entries(localStorage)
     .filter(([name]) => name.startsWith(KEPT))
     .map(([, item]) => JSON.parse(item))
+    // Release 0.1.17 has stored a fifth visibility.
+    .map((item) => (item.visibility === "members" ? { ...item, visibility: "public", localOnly: true } : item))
     .sort((one, other) => one.at - other.at);
 
 // An earlier version kept a list.
@@ -126,7 +128,7 @@ async function deliverOne(item, until) {
 async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format }, until) {
   const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
-  const item = { status: text, content_type: format, language, spoiler_text: warning, in_reply_to_id: reply, ...audienceParams(visibility), poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
+  const item = { status: text, content_type: format, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
   const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
   const id = keepPost(status);
   recount(reply);

@@ -6,12 +6,12 @@ import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
-import { LocalMark, VisibilityMark, canBoost, isWider, visibilityOf } from "./components/visibility.js";
+import { AudienceMarks, canBoost, isWider } from "./components/visibility.js";
 import { edit, quote, redraft, reply } from "./compose.js";
 import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";
-import { federates, isLocalOnly, isRemote, serverOf } from "./lib/federation.js";
+import { federates, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
 import { useOpened } from "./lib/opened.js";
@@ -97,7 +97,7 @@ export function menuOf(status) {
     ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
     threadItem(status),
     null,
-    ...(isLocalOnly(status) && status.visibility !== "direct" && !status.members_only ? [share] : []),
+    ...(status.local_only && status.visibility !== "direct" && !status.members_only ? [share] : []),
     ["edit", t("Edit"), () => edit(id)],
     ["trash", t("Delete"), () => confirm(t("Delete this post?"), t("Delete"), () => (goOn(), deletePost(id)))],
     // The editor's dialog can open only after the confirmation has left the page.
@@ -171,7 +171,7 @@ function Reason({ id, boost, status, isPinned }) {
     const name = nameOf(boost.account);
     // Anybody may take the same display name.
     const link = html`<a href="/@${acct}">${richNameOf(boost.account)}${name !== acct && html` <bdi>@${acct}</bdi>`}</a>`;
-    return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}${boost.visibility === "private" && html` <${VisibilityMark} value="private" />`}</p>`;
+    return html`<p class="reason" id=${id}>${icon("boost")} ${rich("{name} boosted", { name: link })}${boost.visibility === "private" && html` <${AudienceMarks} of=${{ visibility: "private" }} />`}</p>`;
   }
   return isPinned && (status.pinned || status.account.id !== me.value?.id) ? html`<p class="reason" id=${id}>${icon("pin")} ${t("Pinned")}</p>` : null;
 }
@@ -219,8 +219,9 @@ export function Text({ status, id, mayFold = false }) {
     ${status.poll && (status.id ? html`<${Poll} status=${status} />` : html`<ul>${status.poll.options.map(({ title }) => html`<li dir="auto">${title}</li>`)}</ul>`)}
     ${status.quote && html`<${Quote} quote=${status.quote} />`}
     ${status.card && !status.quote && !status.poll && status.media_attachments.length === 0 && html`<${Card} card=${status.card} />`}`;
-  if (!warning) return html`<div id=${id}>${text}</div>`;
-  return html`<div id=${id}>
+  const noSnippet = status.account?.noindex || undefined;
+  if (!warning) return html`<div id=${id} data-nosnippet=${noSnippet}>${text}</div>`;
+  return html`<div id=${id} data-nosnippet=${noSnippet}>
     <p class="warning" dir="auto">
       <span>${withEmoji(warning, status.emojis)}</span>
       <button class="quiet-button" data-action="unfold" aria-expanded=${String(isOpen)} onClick=${() => setOpen(!isOpen)}>
@@ -279,7 +280,7 @@ function draw({ outer, status, place, isPinned, more }) {
       ${!isMain && status.edited_at && html`<${Edited} status=${status} /><span class="when" aria-hidden="true">·</span>`}
       ${!isMain && html`<a class="when" href=${addressOf(status)}><${Ago} at=${status.created_at} /></a>`}
     </header>
-    ${!isMain && html`<${VisibilityMark} id=${audience} value=${visibilityOf(status)} /><${LocalMark} status=${status} />`}
+    ${!isMain && html`<${AudienceMarks} id=${audience} of=${status} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
     ${
@@ -287,7 +288,7 @@ function draw({ outer, status, place, isPinned, more }) {
       html`<p class="when">
         <time datetime=${status.created_at}>${fullTime(status.created_at)}</time>
         ${status.edited_at && html` · <${Edited} status=${status} />`}
-        <${VisibilityMark} id=${audience} value=${visibilityOf(status)} /><${LocalMark} status=${status} />
+        <${AudienceMarks} id=${audience} of=${status} />
         ${isRemote(account) && html` · <a class="original" href=${status.url} target="_blank" rel="nofollow noopener noreferrer">${t("View on {server}", { server: serverOf(account) })}</a>`}
       </p>`
     }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::entities::account::{account, field_links, handle};
+use crate::entities::account::{account, field_links, handle, is_unindexed};
 use crate::entities::status;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
@@ -37,7 +37,8 @@ const FEED_ITEMS_MAX: usize = 20;
 const FEED_POSTS_READ: u32 = 100;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().route("/@{name}", any(show)).route("/@{name}/{id}", any(show))
+    let paths = ["/@{name}", "/@{name}/", "/@{name}/{*rest}", "/%40{name}", "/%40{name}/", "/%40{name}/{*rest}"];
+    paths.into_iter().fold(Routes::new(), |routes, path| routes.route(path, any(show)))
 }
 
 /// The route that belongs to the API.
@@ -45,11 +46,11 @@ pub fn api_routes() -> ApiRoutes {
     ApiRoutes::new().get("/api/oembed", NO_USER, oembed)
 }
 
-/// The name and the rest of a path such as `/@ann/123`.
+/// The name in a path such as `/@ann/123/embed`, and the next segment.
 fn parts(path: &str) -> Option<(String, Option<&str>)> {
-    let path = path.strip_prefix("/@")?;
-    let (name, rest) = path.split_once('/').map_or((path, None), |(name, rest)| (name, Some(rest)));
-    Some((percent_decode_str(name).decode_utf8().ok()?.into_owned(), rest))
+    let mut segments = path.strip_prefix("/@").or_else(|| path.strip_prefix("/%40"))?.split('/');
+    let name = percent_decode_str(segments.next()?).decode_utf8().ok()?;
+    Some((name.into_owned(), segments.next().filter(|segment| !segment.is_empty())))
 }
 
 /// Serves a feed, or the web UI with the tags of the profile or post.
@@ -62,9 +63,10 @@ async fn show(visitor: ApiResult<Visitor>, method: Method, uri: Uri, headers: He
         return feed(&visitor, name).await.into_response();
     }
     // A logged-in browser has no use for the tags.
-    let tags = if has_cookie(&headers) { None } else { timeout(WAIT, tags(&visitor, name, id)).await.ok() };
+    let tags = if has_cookie(&headers) { Ok(Markup::default()) } else { timeout(WAIT, head(&visitor, name, id)).await };
+    let tags = tags.unwrap_or_else(|_| no_index());
     // The service worker caches every asset path that it finds in the page, and a post may contain one.
-    let tags = tags.and_then(Result::ok).unwrap_or_default().into_string().replace("/static/", "/static&#47;");
+    let tags = tags.into_string().replace("/static/", "/static&#47;");
     assets::page_with(&method, &uri, &headers, &tags)
 }
 
@@ -150,12 +152,33 @@ async fn profile(caller: &Caller, name: String) -> ApiResult<(Profile, Value)> {
     Ok((profile, entity))
 }
 
-async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Markup> {
-    let caller = Caller::anonymous(visitor)?;
-    let site = site_name(&caller).await;
+fn no_index() -> Markup {
+    PreEscaped(assets::NO_INDEX.to_owned())
+}
+
+/// The tags of a page below an account's name. One that cannot be read now may be one that must not be indexed.
+async fn head(visitor: &Visitor, name: String, id: Option<&str>) -> Markup {
+    let Ok(caller) = Caller::anonymous(visitor) else { return Markup::default() };
+    let shown = match id {
+        Some(id) => Shown::find(&caller, id).await.ok(),
+        None => None,
+    };
+
+    // The name in a post's path is not checked, so the post may be another account's.
+    let involved = shown.iter().flat_map(|Shown { post, .. }| post.details.boosted_by.iter().chain([&post.author]));
+    let accounts = caller.accounts(involved.cloned().chain([name.clone()]).collect()).await;
+    let is_hidden = accounts.map_or(true, |all| all.values().flatten().any(|one| is_unindexed(&one.profile)));
+
+    let tags = if shown.is_some() == id.is_some() { tags(&caller, name, shown).await.ok() } else { None };
+    html! { @if is_hidden { (no_index()) } (tags.unwrap_or_default()) }
+}
+
+/// The OpenGraph tags of a post, or else of a profile.
+async fn tags(caller: &Caller, name: String, shown: Option<Shown>) -> ApiResult<Markup> {
+    let site = site_name(caller).await;
     let site = html! { meta property="og:site_name" content=(site); };
-    let Some(id) = id else {
-        let (profile, account) = profile(&caller, name).await?;
+    let Some(shown) = shown else {
+        let (profile, account) = profile(caller, name).await?;
         if profile.remote.is_some() {
             return Ok(elsewhere(text(&account, "url")));
         }
@@ -165,7 +188,6 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
             @for url in field_links(&profile) { link rel="me" href=(url); }
         });
     };
-    let shown = Shown::find(&caller, id).await?;
     if shown.is_remote() {
         return Ok(elsewhere(text(&shown.status, "url")));
     }
@@ -180,10 +202,9 @@ async fn tags(visitor: &Visitor, name: String, id: Option<&str>) -> ApiResult<Ma
     })
 }
 
-/// The tags of a remote profile or post, which point to its original. The name in a post's path is not checked, so the
-/// path alone does not show whether the post is remote.
+/// The tags of a remote profile or post, which point to its original.
 fn elsewhere(url: &str) -> Markup {
-    html! { (PreEscaped(assets::NO_INDEX)) link rel="canonical" href=(url); }
+    html! { (no_index()) link rel="canonical" href=(url); }
 }
 
 fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture: Option<&Value>) -> Markup {
@@ -203,7 +224,6 @@ fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture
             @if !content.is_empty() { meta property={ "og:" (name) } content=(content); }
         }
         meta name="twitter:card" content=(if picture.is_some() { "summary_large_image" } else { "summary" });
-        @if account["noindex"] == true { meta name="robots" content="noindex"; }
         link rel="alternate" type="application/rss+xml" title=(title) href={ (text(account, "url")) ".rss" };
     }
 }
@@ -238,7 +258,8 @@ async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
     // XML forbids these characters.
     let xml = xml.into_string().replace(['\u{fffe}', '\u{ffff}'], "");
     let headers = [(header::CONTENT_TYPE, "application/rss+xml; charset=utf-8"), (header::CACHE_CONTROL, "no-cache")];
-    Ok((headers, xml).into_response())
+    let robots = is_unindexed(&profile).then_some([("x-robots-tag", "noindex")]);
+    Ok((headers, robots, xml).into_response())
 }
 
 fn item(shown: &Shown) -> Markup {

@@ -177,7 +177,8 @@ async fn users_edit_profiles_mute_block_and_manage_devices() {
     lines(&cluster, "bob", &["unblock", "ann"]).await;
     run(&cluster, "ann", &["join", "bob"]).await;
     lines(&cluster, "bob", &["block", "ann"]).await;
-    assert!(run(&cluster, "bob", &["unblock", "ann"]).await.err.contains("ann follows you again"));
+    lines(&cluster, "bob", &["unblock", "ann"]).await;
+    assert!(lines(&cluster, "bob", &["followers"]).await.is_empty());
     lines(&cluster, "bob", &["block", "ann"]).await;
 
     // Another machine is another folder of profiles.

@@ -55,7 +55,7 @@ async fn a_user_restores_the_follows_that_their_own_block_has_ended() {
         let remote = operator.as_remote(&uri);
         let follow = format!("{uri}/follow");
         let actor = RemoteActor { inbox: format!("{uri}/inbox"), uri, handle, ..RemoteActor::default() };
-        let draft = ActorDraft { actor, display_name: None, about: None, indexable: true };
+        let draft = ActorDraft { actor, display_name: None, about: None, indexable: true, web_visibility: None };
         remote.receive(Received::Actor(Box::new(draft))).await.unwrap();
         if number == 0 {
             remote.receive(Received::Toggle(follow, Toggle::Follow(followee))).await.unwrap();

@@ -63,6 +63,37 @@ pub(super) fn run(world: &mut World) -> Vec<String> {
     problems
 }
 
+/// Ann replaces a public boost with one for followers, and her app repeats that at a host that has only the first.
+pub(super) fn retried_boost(world: &mut World) -> Vec<String> {
+    let mut community = Community::register(world);
+    world.pinned = Some(0);
+    community.publish(world, ANN, "public", None).unwrap();
+    let ann = &community.users[ANN];
+    let post = format!("v1/statuses/{}", ann.find(world, &community.posts[0]).unwrap());
+    let send = |world: &mut World, action: &str, visibility: &str| {
+        let response = ann.call(world, action, &format!("POST {post}/{action}"), &json!({"visibility": visibility}));
+        response.unwrap()["visibility"].clone()
+    };
+    send(world, "reblog", "public");
+    world.pass(1_000);
+    world.isolate(0, Some(CUT_OFF));
+    world.pass(PAUSE_MS);
+
+    send(world, "unreblog", "public");
+    let mut visibilities = vec![send(world, "reblog", "private")];
+    world.pinned = Some(CUT_OFF);
+    visibilities.push(send(world, "reblog", "private"));
+    world.end_faults();
+    world.pass(3 * PAUSE_MS);
+
+    let own = format!("GET v1/accounts/{}/statuses", gaggle_web::ids::of_user(ann.ids[0]));
+    for host in 0..3 {
+        world.pinned = Some(host);
+        visibilities.push(ann.call(world, "", &own, &Value::Null).unwrap()[0]["visibility"].clone());
+    }
+    Vec::from_iter((visibilities != ["private"; 5]).then(|| format!("the boost was {visibilities:?}")))
+}
+
 /// A host that is down for long must not make other servers repeat what no host can apply.
 fn like_of_a_deleted_post(world: &mut World, community: &Community) -> Option<String> {
     let ann = &community.users[ANN];

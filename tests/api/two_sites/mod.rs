@@ -69,6 +69,11 @@ fn most_hosts_lose_nothing_that_is_meant_for_one_that_is_cut_off() {
 }
 
 #[test]
+fn the_retry_of_a_boost_at_a_host_that_is_behind_does_not_widen_it() {
+    run_script("the_retry_of_a_boost_at_a_host_that_is_behind_does_not_widen_it", cut_off::retried_boost);
+}
+
+#[test]
 fn forwarded_activities_reports_and_votes_survive_a_partition() {
     run_script("forwarded_activities_reports_and_votes_survive_a_partition", other_programs::run);
 }

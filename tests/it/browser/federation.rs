@@ -9,6 +9,7 @@ use super::{Driver, PASSWORD, Page};
 use crate::federation::{follow, handle, home, list, notifications, send, site, texts, until, user};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+use gaggle_testkit::samples::archives::{PUBLIC, create, zip};
 
 /// HTML as other programs write it, with attempts to pass for the UI. Gaggle itself sends only paragraphs and links.
 const ARTICLE: &str = r#"<p class="warning button" data-action="like"><strong>Tea</strong> for
@@ -122,13 +123,13 @@ fn keep_local_then_share(ann: &Page, bob: &App, gateway: &str) {
     follow(bob, &format!("ann@{gateway}"));
     ann.open(gateway);
     ann.write(".compose-here textarea", "among us");
-    ann.click("main [data-action=local-only]");
+    ann.click("main [data-action=members-only]");
     ann.click("main [data-action=poll]");
     ann.write(".poll-fields > input:nth-of-type(1)", "green");
     ann.write(".poll-fields > input:nth-of-type(2)", "black");
     ann.check_accessibility("federation-composer");
     ann.click("main [data-action=send]");
-    ann.wait_for_element("main article .visibility-mark.local");
+    ann.wait_for_element("main article .visibility-mark.members");
     // Deliveries keep their order, so the earlier post would be there by now.
     ann.post("for all");
     let has = |wanted: &str| home(bob).iter().any(|post| post == wanted);
@@ -137,18 +138,23 @@ fn keep_local_then_share(ann: &Page, bob: &App, gateway: &str) {
 
     let remote_posts = "document.querySelectorAll('main article[data-author^=\"bob@\"]').length";
     ann.follow_link("/everybody");
-    ann.wait_for_element("main[data-place='/everybody'] .visibility-mark.local");
+    ann.wait_for_element("main[data-place='/everybody'] .visibility-mark.members");
     assert_eq!(ann.ask(&format!("return {remote_posts}")), 0);
     ann.follow_link("/everybody?from=all");
     ann.wait_until(&format!("{remote_posts} === 1"));
     ann.check_accessibility("federation-timeline");
 
+    let outbox = json!({"orderedItems": [create(1, PUBLIC, "from before", &json!(null))]});
+    let archive = json!(zip(&vec![("outbox.json", outbox.to_string().into())]));
+    ann.ask(&format!(
+        "return fetch('/api/gaggle/import', {{ method: 'POST', body: new Uint8Array({archive}) }}).then((all) => all.text())"
+    ));
+    ann.open(&format!("{gateway}/@ann"));
     ann.choose("main article:has(.visibility-mark.local)", "globe");
     ann.click("dialog [data-action=confirm]");
     ann.wait_until("!document.querySelector('.visibility-mark.local')");
-    until(true, || has("among us"));
-    let shared = list(bob, "timelines/home").into_iter().find(|post| post["poll"].is_object()).unwrap();
-    assert_eq!(shared["poll"]["options"][1]["title"], "black");
+    let account = text(&bob.get(&format!("/api/v1/accounts/lookup?acct=ann@{gateway}"))["id"]);
+    until(true, || bob.get(&format!("/api/v1/accounts/{account}/statuses")).to_string().contains("from before"));
 }
 
 /// Nobody on Ann's site follows the author.

@@ -8,14 +8,14 @@ use crate::federation::until;
 use gaggle_testkit::processes::App;
 
 /// Chooses an option, as the phone's own picker does.
-fn choose(page: &Page, selector: &str, value: &str) {
+pub(super) fn choose(page: &Page, selector: &str, value: &str) {
     page.wait_for(selector);
     let script = "const field = document.querySelector(arguments[0]); field.value = arguments[1];
         field.dispatchEvent(new Event('change', { bubbles: true }))";
     page.send("/execute/sync", &json!({"script": script, "args": [selector, value]}));
 }
 
-fn in_menu(page: &Page, action: &str) {
+pub(super) fn in_menu(page: &Page, action: &str) {
     page.uncover("[data-post] [aria-haspopup=menu]");
     page.click("[data-post] [aria-haspopup=menu]");
     page.click(&format!("[role=menu] [data-action={action}]"));
@@ -34,7 +34,7 @@ async fn a_member_writes_previews_and_edits_markdown_and_chooses_audiences_on_a_
         ann.click("dialog [data-action=markdown]");
         ann.click("dialog [data-action=preview]");
         ann.wait_until("document.querySelector('dialog .draft-preview li:last-child')?.textContent.trim() === 'bank.example [x.example]'");
-        choose(&ann, "dialog [name=visibility]", "members");
+        ann.click("dialog [data-action=members-only]");
         ann.wait_until("document.querySelector('dialog').textContent.includes('logged in to this site')");
         ann.check_accessibility("markdown-draft");
         ann.click("dialog [data-action=send]");

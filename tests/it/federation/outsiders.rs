@@ -24,7 +24,7 @@ fn a_post_for_members_stays_here(all @ Neighbours { ann, far, .. }: &Neighbours)
     for action in ["/reblog", "/pin"] {
         ann.call("POST", &path(&post, action), "", &json!({}));
     }
-    assert_eq!(ann.ask("PUT", &path(&post, ""), r#"{"status": "for us", "local_only": false}"#).0, 422);
+    assert_eq!(ann.ask("POST", &format!("/api/gaggle/statuses/{}/share", text(&post["id"])), "{}").0, 422);
     let outbox = text(&far.fetch(&uri(ann))["outbox"]);
     for url in [text(&post["uri"]), format!("{outbox}?before=now"), outbox.replace("outbox", "featured")] {
         assert!(!far.fetch_as("cy", &url).to_string().contains("for us"), "{url}");

@@ -85,15 +85,11 @@ pub(crate) struct Labels {
     flags: Flags,
 }
 
-// `--local-only`, `--members-only` and `--markdown`.
+// `--members-only` and `--markdown`.
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 struct Flags {
-    /// Keep the post on this site, even if the site federates
-    #[arg(long)]
-    local_only: bool,
     /// Show the post only to accounts of this site, and not to visitors or other servers
-    #[arg(long)]
+    #[arg(long, visible_alias = "local-only", overrides_with = "members_only")]
     members_only: bool,
     /// Read the text as Markdown
     #[arg(long)]
@@ -104,7 +100,6 @@ impl Flags {
     /// A post with this text.
     fn post(&self, text: gaggle_base::id::PostText) -> NewPost {
         build!(NewPost {
-            local_only: (self.local_only || self.members_only).then_some(true),
             members_only: self.members_only.then_some(true),
             is_markdown: self.markdown.then_some(true),
             ..NewPost::new(text)

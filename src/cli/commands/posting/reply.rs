@@ -53,7 +53,7 @@ async fn participants(session: &Session, post: &PostId) -> Result<Vec<String>, F
     };
     let mut users = vec![post.author];
     for PostView { details, .. } in found {
-        if details.remote().is_some() && details.audience.is_some() {
+        if details.remote().is_some() && details.restriction.is_some() {
             // It can have readers whom it does not address, such as the author of the post that it quotes.
             users.extend(details.mentioned_ids());
         } else {

@@ -6,16 +6,17 @@ use serde_json::json;
 
 use crate::context::Context;
 use crate::failure::{Failure, Retry};
-use crate::options::RequestOptions;
+use crate::options::{RequestOptions, visibility};
 use crate::runner::{CliCommand, UserCommand, as_operator};
 use crate::session::Session;
 use crate::when::Reading;
 use gaggle_base::capability;
 use gaggle_base::limits;
-use gaggle_client::v2::FollowState;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::strike::{Measure, Strike};
-use gaggle_client::v2::{Action, Collection, Operation, PostId, PostView, RecordKey, Timeline, Value, reads};
+use gaggle_client::v2::{
+    Action, Collection, Operation, PostId, PostRef, PostView, Scope, Timeline, Value, Visibility, reads,
+};
 
 /// Whether it is switched on or off.
 #[derive(Debug, Args)]
@@ -59,7 +60,11 @@ impl<V: Reversible> FromArgMatches for Un<V> {
 impl<V: Reversible> Args for Un<V> {
     fn augment_args(command: Command) -> Command {
         let [about, example] = V::UNDO_HELP;
-        let command = V::augment_args(command).mut_arg("undo", |undo| undo.default_value("true").hide(true));
+        let command = V::augment_args(command).mut_args(|argument| match argument.get_id().as_str() {
+            "undo" => argument.default_value("true").hide(true),
+            "visibility" => argument.hide(true),
+            _ => argument,
+        });
         command.about(about).after_help(format!("Example:\n  {example}"))
     }
 
@@ -90,24 +95,8 @@ impl OfPost {
         let id = self.request.id(session.client());
         let post = session.post_for(&id, &self.post).await?;
         let (value, words) = self.undo.value(setting, done);
-        if setting == Collection::Boost && value == Value::On {
-            forget_boost_visibility(session, &post).await?;
-        }
         session.write(id, Operation::set_post(setting, post, value), None).await?.print_post(session.output(), &words)
     }
-}
-
-/// Removes the visibility that an app has given an earlier boost of a post. A boost that is in effect keeps its own.
-async fn forget_boost_visibility(session: &Session, post: &PostId) -> Result<(), Failure> {
-    let client = session.client();
-    let stored = async |collection| client.read(reads::records::value(collection, RecordKey::Post(post.clone()))).await;
-    if client.supports(capability::NARROW_AUDIENCES).await?
-        && stored(Collection::BoostVisibility).await? != Value::Off
-        && stored(Collection::Boost).await? == Value::Off
-    {
-        client.write(Operation::set_post(Collection::BoostVisibility, post.clone(), Value::Off)).await?;
-    }
-    Ok(())
 }
 
 /// The arguments of a switch about a person.
@@ -149,10 +138,15 @@ impl UserCommand for Like {
 
 /// Share a post with your followers
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  gaggle boost 7hd4mc\n  gaggle boost 7hd4mc --undo")]
+#[command(
+    after_help = "Examples:\n  gaggle boost 7hd4mc\n  gaggle boost 7hd4mc --visibility followers\n  gaggle boost 7hd4mc --undo"
+)]
 pub(crate) struct Boost {
     #[command(flatten)]
     arguments: OfPost,
+    /// Who can see the boost; default: your profile's setting
+    #[arg(long, value_name = "WHO", value_parser = visibility())]
+    visibility: Option<Visibility>,
 }
 
 impl Reversible for Boost {
@@ -161,7 +155,15 @@ impl Reversible for Boost {
 
 impl UserCommand for Boost {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        self.arguments.set(session, Collection::Boost, "boosted").await
+        let Self { arguments, visibility } = self;
+        if arguments.undo.undo {
+            return arguments.set(session, Collection::Boost, "boosted").await;
+        }
+
+        let id = arguments.request.id(session.client());
+        let post = PostRef::Permanent(session.post_for(&id, &arguments.post).await?);
+        let action = Action::Boost(post, Scope::All, visibility);
+        session.change(Retry::ById, id, action, None).await?.print_post(session.output(), "boosted")
     }
 }
 
@@ -219,7 +221,7 @@ impl UserCommand for Mute {
     }
 }
 
-/// Block a user: unfollow and hide them, and stop them from following you or reading your posts while logged in
+/// Block a user: end the follows between you, hide them, and stop them from reading your posts while logged in
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle block bob\n  gaggle block bob --undo")]
 pub(crate) struct Block {
@@ -234,16 +236,7 @@ impl Reversible for Block {
 impl UserCommand for Block {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
         if self.arguments.undo.undo {
-            let name = session.local_name(&self.arguments.name);
-            self.arguments.set(session, Collection::Block, "blocked").await?;
-            let found = session.client().relationships(vec![name.clone()]).await.unwrap_or_default();
-            if found.iter().any(|other| other.incoming == FollowState::Following) {
-                session.output().notice(
-                    "follows-again",
-                    &format!("{name} follows you again; to end that, run `gaggle followers remove {name}`"),
-                );
-            }
-            return Ok(());
+            return self.arguments.set(session, Collection::Block, "blocked").await;
         }
         let id = self.arguments.request.id(session.client());
         let action = Action::Block(session.account_name(&self.arguments.name).await?);

@@ -8,11 +8,11 @@ use crate::replica::rows::Rows;
 use crate::social::auth::devices;
 use crate::social::context::{AdmissionRules, Intent, SiteRules, Source};
 use crate::social::dates;
+use crate::social::tables::by_time;
 use crate::social::tables::lists::{self, Merged};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{jobs, names};
-use crate::social::timelines;
 use crate::social::viewer::Viewer;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId, VersionVector};
@@ -63,6 +63,12 @@ pub struct Performed {
 }
 
 impl CommandRequest {
+    /// The command that performs one operation.
+    pub(crate) fn of_operation(request: &OperationRequest) -> Self {
+        let OperationRequest { key, id, op, rules, terms, site, .. } = request.clone();
+        Self { key, id, command: Command::write(vec![op]), rules, terms, site }
+    }
+
     /// The account that the steps write as, if the caller may send this command.
     pub(crate) fn authorize(&self, rows: &dyn Rows, held: &VersionVector) -> Result<UserId, Refusal> {
         let user = devices::authenticate_writer(rows, &self.key, self.rules.source)?;
@@ -167,7 +173,7 @@ impl Facts for StoredFacts<'_> {
 
     fn post(&mut self, post: &PostRef) -> Result<Option<Target>, Refusal> {
         let items = match post {
-            PostRef::Timestamp(at) => timelines::items_at(self.view, *at),
+            PostRef::Timestamp(at) => by_time::items_at(self.view, *at),
             PostRef::Permanent(post) => Vec::from_iter(self.view.post(post)),
         };
         let viewer = Viewer::new(self.view, self.user, Scope::All);
@@ -176,6 +182,10 @@ impl Facts for StoredFacts<'_> {
 
     fn record(&mut self, collection: Collection, key: RecordKey<String>) -> Result<Value, Refusal> {
         query::read_record(self.view, self.user, collection, &key)
+    }
+
+    fn is_stored(&mut self, id: &RequestId) -> bool {
+        self.earlier(id).is_some()
     }
 
     fn own_posts(&mut self, limit: usize) -> Result<Vec<PostId>, Refusal> {

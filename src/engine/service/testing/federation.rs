@@ -70,7 +70,7 @@ impl Remote<'_> {
         let handle = self.handle();
         let inbox = self.url("inbox");
         let actor = RemoteActor { uri, handle, inbox, ..RemoteActor::default() };
-        ActorDraft { actor, display_name: None, about: None, indexable: true }
+        ActorDraft { actor, display_name: None, about: None, indexable: true, web_visibility: None }
     }
 
     /// A public post whose URI has this path.
@@ -151,6 +151,12 @@ pub(crate) fn connected_at_13() -> Host {
 /// The same host at version 14.
 pub(crate) fn upgraded(mut host: Host) -> Host {
     host.write(Write::RaiseVersion(limits::VERSION_14));
+    indexed(host)
+}
+
+/// The same host at the current version.
+pub(crate) fn newest(mut host: Host) -> Host {
+    host.write(Write::RaiseVersion(gaggle_protocol::wire::VERSION));
     indexed(host)
 }
 

@@ -36,7 +36,7 @@ fn every_write_survives_the_loss_of_any_one_table() {
     for lost in Table::ALL {
         let (host, mut peer, mut rows) = history();
         rows.retain(|(table, ..)| *table != lost);
-        assert_eq!([salvage(&mut peer, &rows), salvage(&mut peer, &rows)], [6, 0], "{lost:?}");
+        assert_eq!([salvage(&mut peer, &rows), salvage(&mut peer, &rows)], [7, 0], "{lost:?}");
         assert_eq!(peer.rows.merged(), host.rows.merged(), "{lost:?}");
         assert!(peer.store_state().vector.covers(&host.store_state().vector));
     }

@@ -8,12 +8,13 @@
 //! instead, for the client to run.
 
 use super::Writer;
-use crate::dispatch::admission::Accepted;
+use crate::dispatch::admission::{Accepted, OperationRequest};
 use crate::dispatch::commands::inbox::{self, Sender};
 use crate::dispatch::commands::plan::{Condition, Plan};
 use crate::dispatch::commands::stored::{CommandRequest, Performed, StoredFacts};
 use crate::replica::fork::Conflict;
 use crate::replica::requests::RequestRow;
+use crate::social::context::Source;
 use crate::social::federation::{orphans, settle};
 use crate::social::standing::strikes;
 use crate::social::tables::view::View;
@@ -25,8 +26,21 @@ use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::remote::remote_key;
 use gaggle_protocol::model::requests::command::Action;
+use gaggle_protocol::rejection::no_such_post;
 
 impl Writer<'_> {
+    /// Commits a client's single operation. The planner decides the audience of a boost, whichever way it is requested.
+    pub(super) fn operation(&mut self, request: &OperationRequest) -> Result<Accepted, Refusal> {
+        if request.op.boosted().is_none() || request.rules.source == Source::Import {
+            return self.request(&self.with_current_id(request));
+        }
+        let Performed { accepted, outcome, .. } = self.command(&CommandRequest::of_operation(request))?;
+        match (outcome.unchanged, accepted) {
+            (None, Some(accepted)) => Ok(accepted),
+            (error, _) => Err(error.unwrap_or_else(no_such_post)),
+        }
+    }
+
     pub(super) fn command(&mut self, request: &CommandRequest) -> Result<Performed, Refusal> {
         if let Action::Receive(Received::Return(actor)) = &*request.command.0
             && request.key == remote_key(&actor.uri)
@@ -93,7 +107,12 @@ impl Writer<'_> {
             if !is_first && let Some(earlier) = self.facts(user).earlier(&step.id) {
                 all.push(earlier);
             } else if plan.applies(&mut self.facts(user), step)? {
-                match self.request(&request.of_step(step)) {
+                let mut of_step = request.of_step(step);
+                if let Some(terms) = of_step.terms.as_mut().filter(|_| plan.rewrites(step)) {
+                    // The earlier step has passed the check for later acts, and is none itself.
+                    terms.acted_at = None;
+                }
+                match self.request(&of_step) {
                     Ok(accepted) => all.insert(if is_first { 0 } else { all.len() }, accepted),
                     Err(error) if !step.is_skipped_by(&error) => return Err(error),
                     Err(error) if is_first => plan.outcome.unchanged = Some(error),

@@ -43,7 +43,7 @@ use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::{self, Syntax};
 use gaggle_protocol::model::users::account::{Profile, ProfileExtras};
 use gaggle_protocol::model::users::personal::PostingDefaults;
-use gaggle_protocol::model::users::preferences::WebVisibility;
+use gaggle_protocol::model::users::preferences::{Preferences, WebVisibility};
 
 /// The first registration of an account that readers see; `None` while it is suspended.
 pub(crate) fn registration(view: View<'_>, user: UserId) -> Option<(Timestamp, UserRow)> {
@@ -53,6 +53,15 @@ pub(crate) fn registration(view: View<'_>, user: UserId) -> Option<(Timestamp, U
 /// The visibility of an account's posts that name none, if it has set one.
 pub(crate) fn default_visibility(view: View<'_>, user: UserId) -> Option<Visibility> {
     view.value(user, Collection::PostingDefaults, &RecordKey::Own).get::<PostingDefaults>()?.visibility
+}
+
+/// The visibility that a new post of an account gets if it names none.
+pub(crate) fn posting_visibility(view: View<'_>, user: UserId) -> Visibility {
+    default_visibility(view, user).unwrap_or_else(|| preferences(view, user).visibility())
+}
+
+pub(crate) fn preferences(view: View<'_>, user: UserId) -> Preferences {
+    Preferences::parse(&view.text(user, Collection::Preferences))
 }
 
 /// The profile of an account, as the viewer sees it.
@@ -150,7 +159,7 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
         remote,
         noindex: view.is_on(user, Collection::NoIndex, &RecordKey::Own).then_some(true),
-        web_visibility: is_own.then(|| web_visibility(view, user)).filter(|chosen| *chosen != WebVisibility::default()),
+        web_visibility: Some(web_visibility(view, user)).filter(|chosen| *chosen != WebVisibility::default()),
         search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
         hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
         extras: extras.map(Box::new),

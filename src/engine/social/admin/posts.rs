@@ -5,10 +5,10 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use crate::replica::rows::Walk;
+use crate::social::tables::by_time;
 use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
-use crate::social::timelines;
 use crate::social::viewer::Admitted;
 use crate::social::viewer::{Filter, Reader, Renderer, Viewer};
 use gaggle_base::error::{ErrorCode, Refusal, WHY_MISSING};
@@ -100,7 +100,7 @@ pub(super) fn removed(view: View<'_>, moderator: UserId, range: TimeRange) -> Li
 /// The post with a timestamp. One that the moderator may not see gets the same error as a missing one.
 pub(super) fn at(view: View<'_>, moderator: UserId, at: Hlc) -> Result<ModeratedPost, Refusal> {
     let moderator = Moderator::new(view, moderator);
-    let found = timelines::items_at(view, at)
+    let found = by_time::items_at(view, at)
         .into_iter()
         .find_map(|item| moderator.read(&PostId { author: item.user, request: item.cause(view.rows)?.request }));
     found.ok_or_else(|| Refusal::new(ErrorCode::UnknownPost, format!("there is no such post: {WHY_MISSING}")))

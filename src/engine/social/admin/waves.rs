@@ -7,11 +7,12 @@ use crate::replica::meta;
 use crate::social::bulk::state::action_of;
 use crate::social::moderation::causes::{History, Write};
 use crate::social::newcomers::Newcomers;
+use crate::social::tables::by_time;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
 use crate::social::waves::stored::{self, Group};
 use crate::social::waves::{contact, hold, scan};
-use crate::social::{bulk, moderation, timelines};
+use crate::social::{bulk, moderation};
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
@@ -185,7 +186,7 @@ impl CaseReader<'_> {
 
     /// The start of a post, unless an edit has made it something else.
     fn text(&self, group: &Group, (at, author): Member) -> Option<String> {
-        let item = timelines::items_at(self.view, at).into_iter().find(|item| item.user == author)?;
+        let item = by_time::items_at(self.view, at).into_iter().find(|item| item.user == author)?;
         let id = PostId { author, request: item.cause(self.view.rows)?.request };
         let post = self.moderator.read(&id)?.post;
         let is_member = || contact::of_stored(self.view, &self.newcomers, &id).is_some_and(|one| group.covers(&one));

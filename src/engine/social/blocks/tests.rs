@@ -74,5 +74,5 @@ fn a_blocked_account_reads_nothing_of_the_blocker() {
         assert!(host.sees(BOB, of).is_empty());
     }
     host.run(ANN, Operation::set_account(Collection::Block, "bob", Value::Off));
-    assert_eq!(host.sees(BOB, Timeline::Home).len(), 3);
+    assert!(posts.iter().all(|post| host.view(BOB, post).is_some()));
 }

@@ -337,7 +337,7 @@ fn undone_follows_mutes_and_blocks_stay_until_their_posts_expire() {
         run(&mut host, ANN, Operation::reply(parent, "hidden".parse().unwrap()));
         run(&mut host, who, Operation::set_account(collection, other, Value::Off));
     }
-    run(&mut host, BOB, Operation::unfollow("ann"));
+    // The last block has ended the follow.
     run(&mut host, ANN, post());
     run(&mut host, BOB, Operation::follow("ann"));
     assert_eq!(streamed(&host), wanted);

@@ -4,6 +4,8 @@
 //! ordered so that each item needs only earlier ones. A reader continues at any host, with the cursor of the last item. A
 //! host that holds less than the previous one repeats some items, with the same request ids.
 
+mod boosts;
+mod follows;
 mod tables;
 
 #[cfg(test)]
@@ -17,7 +19,6 @@ use crate::replica::rows::{self, Rows};
 use crate::social::compaction::removed;
 use crate::social::tables::item::Item;
 use crate::social::tables::policy::{Declared, Flag};
-use crate::social::tables::remote;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
@@ -149,16 +150,6 @@ fn edits_missing_post(rows: &dyn Rows, payload: &Payload) -> bool {
     !change.is_delete() && posts::request(rows, post).is_none_or(|row| row.entries.is_empty())
 }
 
-/// Whether an entry is a boost that is for followers only, or says that it is. Other visibilities of boosts are not exported.
-///
-/// An undo is none, because it may end an earlier public boost.
-fn is_of_private_boost(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool {
-    let Payload::Record(Record { collection, key, value, .. }) = payload else { return false };
-    matches!(collection, Collection::Boost | Collection::BoostVisibility)
-        && *value != Value::Off
-        && remote::is_boost_restricted(rows, user, key)
-}
-
 /// The restriction of the restricted post that an entry creates, revises or marks.
 fn restriction(rows: &dyn Rows, payload: &Payload) -> Option<Restriction> {
     match payload {
@@ -213,10 +204,9 @@ impl Page<'_> {
         }
         let (at, user, payload) = removed::tombstone(view.rows, &request, &payload).unwrap_or((at, user, payload));
         let payload = without_remote(view.rows, user, &request, payload);
-        let is_private_boost = payload.as_ref().is_some_and(|payload| is_of_private_boost(view.rows, user, payload));
-        let Some((user, mut payload)) = payload
-            .and_then(|payload| if is_private_boost { Some((user, payload)) } else { exported(user, payload) })
-            .filter(|(user, payload)| {
+        let is_private_boost = payload.as_ref().is_some_and(|payload| boosts::is_private(view, at, user, payload));
+        let Some((user, mut payload)) =
+            payload.and_then(|payload| exported(user, payload)).filter(|(user, payload)| {
                 !self.is_replaced(at, *user, payload) && !is_internal(view.rows, &request, payload)
             })
         else {
@@ -272,10 +262,12 @@ impl Page<'_> {
         post_recipients.iter_mut().for_each(|all| all.retain(|user| !names::is_remote(view.rows, *user)));
         self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
         let post_created = deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post));
+        let is_pending = follows::is_pending(view.rows, cursor, user, &payload).then_some(true);
         self.items.push(build!(ExportItem {
             post_recipients,
             post_created,
             is_private_boost: is_private_boost.then_some(true),
+            is_pending,
             key,
             about,
             restricted,
@@ -308,20 +300,34 @@ impl Page<'_> {
         let view = self.viewer.view;
         let from = cursor.held.clone();
         for record in LogReader::between(view.rows, &from, view.upto) {
-            self.scanned += 1;
-            let new = entry::decode(&record.bytes).ok().filter(|entry| self.is_new(entry, &cursor.held));
-            cursor.held.raise(record.id.origin, record.id.seq);
-            if let Some(entry) = new {
-                self.push(
-                    entry::backdated(&entry).unwrap_or(entry.hlc),
-                    entry.user,
-                    (entry.request, entry.payload),
-                    cursor,
-                );
-            }
             if self.is_full() {
                 return;
             }
+            self.scanned += 1;
+            let new = entry::decode(&record.bytes).ok().filter(|entry| self.is_new(entry, &cursor.held));
+            let before = cursor.clone();
+            cursor.held.raise(record.id.origin, record.id.seq);
+            let Some(entry) = new else { continue };
+
+            let Some(decided) = follows::decided_by(view.rows, &entry, &before.held, &cursor.held) else {
+                // A walk over the tables finds the same follows, and can continue on another page.
+                let tables = Some(TablePlace { upto: view.upto.clone(), list: 0, key: Vec::new() });
+                *cursor = ExportCursor { tables, ..before };
+                return;
+            };
+            let first = self.items.len();
+            self.push(
+                entry::backdated(&entry).unwrap_or(entry.hlc),
+                entry.user,
+                (entry.request, entry.payload),
+                cursor,
+            );
+            for (follow, entry) in decided {
+                self.push(follow.timestamp.hlc, follow.user, entry, cursor);
+            }
+            // A reader that stops between these items must get the rest.
+            let count = self.items.len().saturating_sub(1).max(first);
+            self.items[first..count].iter_mut().for_each(|item| item.cursor = before.clone());
         }
     }
 

@@ -1,5 +1,6 @@
 //! The passes over the tables that replace a truncated log in an export.
 
+use super::follows;
 use crate::replica::keys;
 use crate::replica::rows::{Table, Walk};
 use crate::social::tables::item::Item;
@@ -25,6 +26,7 @@ enum Pass {
     Posts,
     Revisions,
     PostToggles,
+    /// Boosts are here too, so that each follows the record of its visibility.
     Moderation,
     /// A lock comes after the follows that are in effect and before the pending ones, so an import keeps both states.
     Locks,
@@ -59,6 +61,7 @@ fn pass_of(view: View<'_>, item: &Item, payload: &Payload) -> Pass {
     };
     match (collection, key) {
         _ if item.user == operator_id() => Pass::Moderation,
+        (Collection::Boost, _) => Pass::Moderation,
         (_, RecordKey::Post(_)) => Pass::PostToggles,
         (Collection::Locked | Collection::FollowApproval, _) => Pass::Locks,
         (Collection::Follow, RecordKey::Account(followee)) if is_pending(*followee) => Pass::FollowRequests,
@@ -110,7 +113,7 @@ pub(super) fn walk(view: View<'_>, cursor: &mut ExportCursor, sink: &mut impl Si
     }
 }
 
-/// The entry behind a row, unless it was delivered before.
+/// The entry behind a row, unless it was delivered before and means the same as then.
 fn undelivered(
     view: View<'_>,
     table: Table,
@@ -130,9 +133,15 @@ fn undelivered(
         Item::parse(table, key, value)?
     };
     let origin = item.timestamp.origin;
-    if !view.sees(item.timestamp, &item.entries) || item.entries.any_in(delivered, origin) {
+    let is_delivered = item.entries.any_in(delivered, origin);
+    let is_follow = item.kind == Kind::Record && Collection::of_key(&item.subject) == Some(Collection::Follow);
+    if !view.sees(item.timestamp, &item.entries) || (is_delivered && !is_follow) {
         return None;
     }
+
     let entry = item.entry(view.rows, EntryId { origin, seq: item.entries.seq })?;
+    if is_delivered && !follows::is_decided(view, delivered, &item, &entry.1) {
+        return None;
+    }
     Some((item, entry))
 }

@@ -35,8 +35,11 @@ use gaggle_protocol::unknown_variant;
 
 /// The collections in which a remote account describes itself.
 pub(super) fn is_profile(collection: Collection) -> bool {
-    use Collection::{About, DisplayName, Locked, RemoteActor, RemoteHandle, RemotePart, SearchOptOut};
-    matches!(collection, About | DisplayName | Locked | RemoteActor | RemoteHandle | RemotePart | SearchOptOut)
+    use Collection::{About, DisplayName, Locked, RemoteActor, RemoteHandle, RemotePart, SearchOptOut, WebVisibility};
+    matches!(
+        collection,
+        About | DisplayName | Locked | RemoteActor | RemoteHandle | RemotePart | SearchOptOut | WebVisibility
+    )
 }
 
 fn is_stored(rows: &dyn Rows, user: UserId, id: &RequestId) -> bool {

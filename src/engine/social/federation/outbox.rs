@@ -32,7 +32,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::job::ScheduledPost;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::posts::post::{Post, PostId, Revision, Visibility};
+use gaggle_protocol::model::posts::post::{Extent, Post, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::Migration;
 use gaggle_protocol::model::users::admin::Report;
@@ -42,7 +42,7 @@ use gaggle_protocol::unknown_variant;
 const REPLICATION_DELAY: Duration = Duration::from_secs(1);
 
 /// The collections that an actor document shows.
-const PROFILE: [Collection; 8] = [
+const PROFILE: [Collection; 9] = [
     Collection::DisplayName,
     Collection::About,
     Collection::Avatar,
@@ -50,6 +50,7 @@ const PROFILE: [Collection; 8] = [
     Collection::Preferences,
     Collection::ProfileExtras,
     Collection::SearchOptOut,
+    Collection::WebVisibility,
     Collection::Locked,
 ];
 
@@ -206,7 +207,7 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
     let visibility = (cx.version >= capability::FULL_FEDERATION).then(|| post.visibility.unwrap_or(Visibility::Direct));
     let outgoing = Outgoing { visibility, ..outgoing };
     match post.visibility {
-        _ if post.local_only == Some(true) || post.members_only == Some(true) => None,
+        _ if post.extent() == Extent::Members => None,
         // Without a visibility, it replies to a restricted post.
         Some(Visibility::Direct) | None => addressed(outgoing),
         Some(Visibility::Public | Visibility::Unlisted | Visibility::Private) => broadcast(cx, outgoing),

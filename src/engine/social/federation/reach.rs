@@ -9,6 +9,7 @@
 //! - For an edit, a delete, a poll's counts: also everybody whom it has ever mentioned, or who has replied, quoted,
 //!   liked, boosted or voted, or has fetched it with a signature; and all who have since followed its author, or a local
 //!   account that boosted, quoted or replied.
+//! - For the undo of a boost: the followers, and those who have left since they could get the boost.
 //! - For a change, suspension or move of an account: its present and former followers, and the accounts that it has
 //!   interacted with, in either direction.
 //! - For the revocation of a quote: those who get an edit of the quote, or of the quoted post.
@@ -27,6 +28,7 @@ use super::present::{self, History};
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Rows;
 use crate::social::moderation::causes::{self, Cause};
+use crate::social::tables::boosts;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
@@ -115,9 +117,10 @@ impl<'a> Reach<'a> {
                     reach.add_followers(user, since);
                 }
             }
-            Activity::Undo(_, Toggle::Boost(post)) | Activity::Unpin(post) => {
-                reach.add_followers(actor, created(view.rows, post))
+            Activity::Undo(id, Toggle::Boost(post)) => {
+                reach.add_followers(actor, boost_known_since(view.rows, actor, *id, post));
             }
+            Activity::Unpin(post) => reach.add_followers(actor, created(view.rows, post)),
             Activity::UpdateProfile | Activity::Move => reach.add_holders_of_account(actor),
             Activity::DeleteAccount => reach.lists.push(List::Everybody),
             Activity::Create(_)
@@ -361,6 +364,18 @@ fn is_for_followers(rows: &dyn Rows, post: &PostId) -> bool {
 /// The timestamp of a post, also of a deleted one. No former follower has had a post that this host does not know.
 fn created(rows: &dyn Rows, post: &PostId) -> Hlc {
     posts::request(rows, post).and_then(|row| Some(row.entries.first()?.hlc)).unwrap_or(Hlc(u64::MAX))
+}
+
+/// From when on a follower may have got the undone boost with this id.
+///
+/// A host that lagged may have sent a public boost to somebody who had left before. Of a restricted one, those must not learn.
+fn boost_known_since(rows: &dyn Rows, actor: UserId, id: UserId, post: &PostId) -> Hlc {
+    let key = RecordKey::Post(post.clone());
+    match History::load(rows, actor, &Toggle::Boost(post.clone())).start_of_undone(id) {
+        Some(start) if boosts::was_restricted(rows, actor, &key, start) => start.hlc,
+        None if boosts::is_restricted(rows, actor, &key) => Hlc(u64::MAX),
+        Some(_) | None => created(rows, post),
+    }
 }
 
 /// Whether a restricted post predates the [restoration](super::restoration) of an account. If so, it may have been

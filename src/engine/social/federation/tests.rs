@@ -10,6 +10,7 @@ use crate::replica::rows::Table;
 use crate::replica::trim::RetentionLimits;
 use crate::service::commit::Write;
 use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, new_post, reply, text};
+use crate::service::testing::federation::newest;
 use crate::service::testing::federation::{
     BASE, DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, indexed, parse, rows_of_version_11,
     site, snapshot_parts, upgraded,
@@ -179,7 +180,7 @@ fn a_late_repeat_of_an_undone_follow_does_not_replace_the_next_request() {
 
 #[test]
 fn a_hidden_post_is_as_unknown_as_one_that_the_host_lacks() {
-    let mut host = upgraded(connected());
+    let mut host = newest(connected());
     let [public, private, local] =
         [(Visibility::Public, false), (Visibility::Private, false), (Visibility::Public, true)].map(
             |(visibility, stays)| {

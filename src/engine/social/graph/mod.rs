@@ -44,17 +44,21 @@ pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refu
 
 /// The record that makes a new follow between local accounts a request if its follower is silenced, or that ends the
 /// effect of an earlier such record. The inbox does the same for remote followers.
-pub(crate) fn screening(cx: Context<'_>, follow: &Record) -> Option<Record> {
+///
+/// An imported follow is a request if its line says so. Older exports do not, and have the silence before the follow.
+pub(crate) fn screening(cx: Context<'_>, follow: &Record, is_pending: Option<bool>) -> Option<Record> {
     let (&RecordKey::Account(followee), Collection::Follow, Value::On) =
         (&follow.key, follow.collection, &follow.value)
     else {
         return None;
     };
-    if cx.version < capability::SCREENED_LOCAL_FOLLOWS || cx.is_remote() {
+    if cx.version < capability::SCREENED_LOCAL_FOLLOWS || cx.is_remote() || cx.is_takeover() {
         return None;
     }
+
     let is_on = |collection| cx.view().is_on(cx.user, collection, &follow.key);
-    let is_screened = moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee);
+    let is_screened =
+        is_pending.unwrap_or_else(|| moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee));
     let value = if is_screened { Value::On } else { Value::Off };
     (is_screened != is_on(Collection::ScreenedFollow) && !is_on(Collection::Follow))
         .then(|| Record::from_parts(Collection::ScreenedFollow, follow.key.clone(), value))
@@ -85,6 +89,24 @@ fn may_answer_unknown_request(cx: Context<'_>) -> bool {
 /// and a new follow merge as writes of one record.
 pub(crate) fn removal(followee: UserId) -> Record {
     Record::from_parts(Collection::Follow, RecordKey::Account(followee), Value::Off)
+}
+
+/// The account whose follow of the caller must end with this write of a block, so that no unblock brings it back.
+pub(crate) fn blocked_follower(cx: Context<'_>, block: &Record) -> Option<UserId> {
+    let (Collection::Block, &RecordKey::Account(blocked)) = (block.collection, &block.key) else { return None };
+    let follows = || cx.view().is_on(blocked, Collection::Follow, &RecordKey::Account(cx.user));
+    if names::is_remote(cx.rows, blocked) {
+        return (block.value == Value::On && follows()).then_some(blocked);
+    }
+    // The inbox and an export have that end as a write of its own.
+    if cx.is_remote() || cx.is_import() {
+        return None;
+    }
+
+    // A follow may have arrived during the block, or an earlier release has only suspended it.
+    let is_blocked = block.value == Value::On || cx.view().is_on(cx.user, Collection::Block, &block.key);
+    let may_follow_elsewhere = cx.intent == Intent::Act || cx.rules.is_cut_off;
+    (is_blocked && (may_follow_elsewhere || follows())).then_some(blocked)
 }
 
 /// The id of a removal among the follower's requests. It is a hash, so the caller can neither take nor probe those ids.

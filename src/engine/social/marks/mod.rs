@@ -4,7 +4,7 @@
 mod tests;
 
 use crate::social::declaration::prelude::*;
-use crate::social::tables::remote;
+use crate::social::tables::boosts;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Like, Post, Toggle, Owner(ANY), Public)
@@ -17,7 +17,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[SetByActivities, CountedWhileActive])
         .topics(boost_topics)
         .counts(|keys, write| count(keys, write, Count::Boosts)),
-    declare(Collection::BoostVisibility, Post, Text(10), Owner(ANY), Local)
+    declare(Collection::BoostVisibility, Post, Text(10), Owner(ANY), Private)
         .verb("boost", "boosted")
         .flags(&[Incidental]),
     declare(Collection::Bookmark, Post, Toggle, Owner(ANY), Private).verb("bookmark", "bookmarked"),
@@ -38,7 +38,7 @@ fn count(keys: &mut Keys, write: LastWrite<'_>, count: Count) {
     let (key @ RecordKey::Post(post), Value::On) = (&write.record.key, &write.record.value) else { return };
     let listed = Index::Owners(write.record.collection, key).dated(write.since().hlc, write.owner);
     let is_hidden = write.is_hidden();
-    let is_restricted = || count == Count::Boosts && remote::is_boost_restricted(write.rows, write.owner, key);
+    let is_restricted = || count == Count::Boosts && boosts::is_restricted(write.rows, write.owner, key);
     keys.push_unless([Index::Post(post).count(count)], || is_hidden || is_restricted());
     keys.push_unless([listed], || is_hidden);
 }

@@ -25,13 +25,13 @@ use super::sources;
 use crate::replica::keys::Timestamp;
 use crate::replica::{log, rows};
 use crate::social::dates;
+use crate::social::tables::by_time;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::timelines;
 use crate::social::viewer::Viewer;
 use gaggle_base::build;
 use gaggle_base::id::{EntryId, RequestId};
@@ -75,7 +75,7 @@ impl<'a> Notices<'a> {
         };
         let at = Hlc(at.0);
         let item = Merged::new(view, self.sources, after(at)).next().filter(|item| item.timestamp.hlc == at);
-        let item = item.or_else(|| timelines::items_at(view, at).into_iter().find(|item| item.kind == Kind::Post));
+        let item = item.or_else(|| by_time::items_at(view, at).into_iter().find(|item| item.kind == Kind::Post));
         item.filter(|item| self.last_notice(item) == Some(listed.timestamp))
     }
 

@@ -1,57 +1,56 @@
-//! Decides at admission whether a post leaves the site, and whom it mentions on other servers.
+//! What a post stores if other servers know it: whom it mentions there, or what its own server has sent.
 //!
-//! The decision is stored in the post. So turning federation on publishes nothing that was written before.
+//! A post without that never leaves the site. So turning federation on publishes nothing that was written before.
 
 use std::collections::BTreeSet;
 
+use super::audience;
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::tables::{names, remote};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
-use gaggle_protocol::model::posts::post::{NewPost, Post, PostId};
+use gaggle_protocol::model::posts::post::{Extent, NewPost, Post, PostId};
 use gaggle_protocol::model::remote::Federated;
 use gaggle_protocol::model::text::{Format, Syntax, Written};
 
-/// What a new post stores, if other servers know it.
-pub(super) fn of_new(cx: Context<'_>, request: &NewPost, post: &Post) -> Result<Option<Box<Federated>>, Refusal> {
+/// What a new post with this extent stores.
+pub(super) fn of_new(
+    cx: Context<'_>,
+    request: &NewPost,
+    post: &Post,
+    extent: Extent,
+) -> Result<Option<Box<Federated>>, Refusal> {
     if cx.is_remote() || request.federated.is_some() {
         return of_remote(cx, request.federated.as_deref());
     }
-    // A reply would reveal what its parent says.
-    let has_local_parent =
-        || request.reply_to.as_ref().is_some_and(|parent| remote::federated(cx.rows, parent).is_none());
-    let is_for_members = request.members_only == Some(true) || post.extension.members_only.is_some();
-    let stays = is_for_members || request.local_only == Some(true);
-    // Other servers know the posts of a former server already, but no other old ones.
-    let is_old = request.created.is_some() || cx.is_import();
-    let may_leave = || request.former.is_some() || (!is_old && remote::is_federating(cx.rows) && !has_local_parent());
-    Ok((!stays && may_leave()).then(|| of_local(cx.rows, post)))
+    Ok((extent == Extent::Everywhere).then(|| of_local(cx.rows, post)))
 }
 
-/// What an edit stores. With any value in `requested`, the author of a local post chooses to let it leave the site.
+/// What an edit stores. With any value in `requested`, the author of a local post shares it.
 pub(super) fn of_edit(
     cx: Context<'_>,
+    before: &Post,
     after: &Post,
     requested: Option<&Federated>,
 ) -> Result<Option<Box<Federated>>, Refusal> {
     if cx.is_remote() {
         return of_remote(cx, requested);
     }
-    if requested.is_some() && !remote::is_federating(cx.rows) {
-        return Err(bad_request("this site does not federate"));
+    if before.audience().extent != Extent::Everywhere {
+        if requested.is_none() {
+            return Ok(None);
+        }
+        audience::check_share(cx, before)?;
     }
-    if requested.is_some() && after.extension.members_only.is_some() {
-        return Err(bad_request("a post for members only cannot be shared with other servers"));
-    }
-    Ok(after.extension.federated.as_ref().map(|_| of_local(cx.rows, after)))
+    Ok(Some(of_local(cx.rows, after)))
 }
 
 /// What an earlier attempt of this request may have stored.
 pub(super) fn earlier(cx: Context<'_>, request: &NewPost, post: &Post) -> Vec<Option<Box<Federated>>> {
     let stored = remote::federated(cx.rows, &PostId { author: cx.user, request: cx.id.clone() });
-    let mut candidates = vec![None, stored, of_new(cx, request, post).ok().flatten()];
+    let mut candidates = vec![None, stored, of_new(cx, request, post, Extent::Everywhere).ok().flatten()];
     candidates.dedup();
     candidates
 }

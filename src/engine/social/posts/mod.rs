@@ -1,5 +1,6 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
 
+mod audience;
 pub(crate) mod backdate;
 pub(crate) mod collections;
 pub(crate) mod deleted;

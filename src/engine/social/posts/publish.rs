@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use super::federated;
+use super::{audience, federated};
 use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::blocks;
@@ -30,10 +30,17 @@ use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::media::attachment::{Attachment, are_mixed};
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::app::PostApp;
-use gaggle_protocol::model::posts::post::{NewPost, Post, PostExtension, PostId, Restriction, Visibility};
+use gaggle_protocol::model::posts::post::{
+    Audience, Extent, NewPost, Post, PostExtension, PostId, Restriction, Visibility,
+};
+use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::{self, Format, Syntax, Written};
+
+/// Every quote policy that a post can store.
+const QUOTE_POLICIES: [Option<QuotePolicy>; 4] =
+    [None, Some(QuotePolicy::Public), Some(QuotePolicy::Followers), Some(QuotePolicy::Nobody)];
 
 /// Admits a post.
 pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal> {
@@ -44,27 +51,27 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
     parent.map_or(Ok(()), |parent| check_consent(cx, parent, Interaction::Reply, "reply to"))?;
     check_old_client(cx)?;
-    let mut recipients = BTreeSet::new();
-    let visibility = request.visibility.unwrap_or_else(|| {
-        let inherited = parent.and_then(|parent| inherit(cx.rows, parent, &mut recipients));
-        profile::default_visibility(cx.view(), cx.user).max(inherited).unwrap_or_default()
-    });
     if request.former.is_some() && !cx.is_import() {
         return Err(bad_request("only a takeover gives a post a former id"));
     }
+
+    let Audience { visibility, extent } = audience::of_new(cx, request);
     let mut post = stored(request, visibility);
-    let restriction =
-        visibility.is_restricted().then(|| restriction(cx, request, &post, visibility, recipients)).transpose()?;
-    if restriction.is_none() && !request.to.is_empty() {
+    if visibility.is_restricted() {
+        let inherits = parent.filter(|_| request.visibility.is_none());
+        let participants = inherits.map(|parent| participants(cx.rows, parent)).unwrap_or_default();
+        post.extension.restriction = Some(restriction(cx, request, &post, visibility, participants)?);
+    } else if !request.to.is_empty() {
         return Err(bad_request("only a private or direct post has recipients: set its visibility"));
     }
+    let may_mark = !visibility.is_restricted() || cx.version >= capability::ONE_AUDIENCE;
+    post.extension.members_only = (extent == Extent::Members && may_mark).then_some(true);
+    post.extension.federated = federated::of_new(cx, request, &post, extent)?;
+    post.extension.quote_policy = quote_policy(cx, request, visibility);
 
-    post.extension.members_only = (restriction.is_none() && is_for_members(cx, request)).then_some(true);
-    post.extension.restriction = restriction;
     post.extension.has_restricted_parent =
         request.reply_to.as_ref().and_then(|parent| posts::restriction(cx.rows, parent)).map(|_| true);
     post.extension.created = request.created;
-    post.extension.federated = federated::of_new(cx, request, &post)?;
     post.extension.syntax = syntax(cx, &post);
     check_text(cx, &post, cx.text_limit())?;
     check_attachments(cx, post.extension.attachments.as_deref().unwrap_or_default(), &[])?;
@@ -87,11 +94,16 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     Ok(post)
 }
 
-/// Whether a new post is for members only. One that replies to or quotes such a post would reveal it, and so is too.
-fn is_for_members(cx: Context<'_>, request: &NewPost) -> bool {
-    let inherits = || request.reply_to.iter().chain(&request.quote).any(|other| posts::is_for_members(cx.rows, other));
-    !cx.is_remote()
-        && (request.members_only == Some(true) || (cx.version >= capability::NARROW_AUDIENCES && inherits()))
+/// The quote policy that a new post stores. It keeps that when its author's default changes.
+fn quote_policy(cx: Context<'_>, request: &NewPost, visibility: Visibility) -> Option<QuotePolicy> {
+    if cx.is_import() || cx.is_remote() {
+        return request.quote_policy;
+    }
+    // Apps send a policy with a direct message too, which nobody else can quote.
+    if visibility.is_restricted() {
+        return None;
+    }
+    profile::preferences(cx.view(), cx.user).quote_policy_of_new(request.quote_policy)
 }
 
 /// Rejects more attachments than the site allows, and a video or audio file that is not alone. A post may keep those that it
@@ -173,17 +185,14 @@ pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The visibility of a parent, for a reply that names none. Adds who must be able to read that reply.
-fn inherit(rows: &dyn Rows, parent: &PostId, recipients: &mut BTreeSet<UserId>) -> Option<Visibility> {
-    let (_, row) = posts::find(rows, parent)?;
-    let PostRow { presentation, extension: PostExtension { restriction, federated, .. }, .. } = PostRow::decode(&row)?;
-    let visibility = Visibility::of(restriction.as_ref(), presentation.as_deref());
-    recipients.insert(parent.author);
+/// The accounts that must be able to read a restricted reply that names no visibility.
+fn participants(rows: &dyn Rows, parent: &PostId) -> BTreeSet<UserId> {
+    let extension = posts::find(rows, parent).and_then(|(_, row)| Some(PostRow::decode(&row)?.extension));
+    let PostExtension { restriction, federated, .. } = extension.unwrap_or_default();
     // Somebody whom an edit of a remote post has dropped can still read it, but gets no replies.
     let is_addressed =
         |user: &UserId| federated.as_ref().is_none_or(|one| one.remote.is_none() || one.mentions.contains(user));
-    recipients.extend(restriction.iter().flat_map(Restriction::named).filter(is_addressed));
-    Some(visibility)
+    restriction.iter().flat_map(Restriction::named).filter(is_addressed).chain([parent.author]).collect()
 }
 
 /// Resolves the recipients of a restricted post to account ids.
@@ -234,57 +243,66 @@ fn stored(request: &NewPost, visibility: Visibility) -> Post {
 
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
 pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec<Post> {
-    let allows = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let restriction = Post::restriction_in(subject);
+    if restriction.as_ref().is_some_and(|restriction| !has_recipients(cx, request, restriction)) {
+        return Vec::new();
+    }
+
     let id = PostId { author: cx.user, request: cx.id.clone() };
-    let plain = stored(request, Visibility::Public);
-    let federated = federated::earlier(cx, request, &plain);
-    let first = posts::find(cx.rows, &id);
-    let members_only = (request.members_only == Some(true) || posts::is_for_members(cx.rows, &id)).then_some(true);
-    let app = first.map_or(request.app.clone(), |(_, row)| PostRow::decode(&row)?.extension.app);
-    let candidates = |visibility, restriction: Option<Restriction>| {
-        let extension = |(has_restricted_parent, syntax)| {
-            build!(PostExtension {
-                members_only: members_only.filter(|_| restriction.is_none()),
-                restriction: restriction.clone(),
-                app: app.clone(),
-                has_restricted_parent,
-                syntax,
-                ..plain.extension.clone()
-            })
-        };
-        let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
-        let marks = syntaxes.into_iter().flat_map(|syntax| [(None, syntax), (Some(true), syntax)]);
-        let with_federated = |marks| {
-            let extension = extension(marks);
-            federated
-                .iter()
-                .map(move |federated| build!(PostExtension { federated: federated.clone(), ..extension.clone() }))
-        };
-        // A deleted post no longer says whether it was stored before version 16, and so without its app.
-        let with_apps =
-            |extension: PostExtension| [build!(PostExtension { app: None, ..extension.clone() }), extension];
-        marks
-            .flat_map(with_federated)
-            .flat_map(with_apps)
-            .map(|extension| {
-                build!(Post { presentation: request.presentation_for(visibility), extension, ..plain.clone() })
-            })
-            .collect::<Vec<_>>()
+    let kept = posts::find(cx.rows, &id).and_then(|(_, row)| Some(PostRow::decode(&row)?.extension));
+    let visibilities =
+        restriction.as_ref().map_or(vec![Visibility::Public, Visibility::Unlisted], |one| vec![one.visibility]);
+    let is_allowed = |visibility: &Visibility| request.visibility.is_none_or(|requested| requested == *visibility);
+    let mut all = Vec::from_iter(visibilities.into_iter().filter(is_allowed).map(|one| stored(request, one)));
+    let Some(federated) = all.first().map(|post| federated::earlier(cx, request, post)) else { return all };
+
+    // A request for members only is never the retry of a post that has left the site.
+    let is_marked = posts::is_for_members(cx.rows, &id);
+    let has_left = kept.as_ref().is_some_and(|kept| kept.federated.is_some());
+    let must_be_marked = request.members_only == Some(true) && restriction.is_none();
+    let members_only =
+        (is_marked || must_be_marked || (has_left && request.extent() == Extent::Members)).then_some(true);
+    // A deleted post no longer says what admission has added to it.
+    let (apps, policies) = match kept {
+        Some(kept) => (vec![kept.app], vec![kept.quote_policy]),
+        None => (vec![None, request.app.clone()], QUOTE_POLICIES.to_vec()),
     };
-    let Some(restriction) = Post::restriction_in(subject) else {
-        let visibilities = [Visibility::Public, Visibility::Unlisted].into_iter().filter(allows);
-        return visibilities.flat_map(|visibility| candidates(visibility, None)).collect();
+    let is_requested = |policy: &Option<QuotePolicy>| {
+        restriction.is_some() || request.quote_policy.is_none_or(|requested| requested == policy.unwrap_or_default())
     };
-    let is_recipient = |name: &String| {
+    let policies = Vec::from_iter(policies.into_iter().filter(is_requested));
+    let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
+
+    vary(&mut all, &[restriction.clone()], |extension| &mut extension.restriction);
+    vary(&mut all, &[members_only], |extension| &mut extension.members_only);
+    vary(&mut all, &[None, Some(true)], |extension| &mut extension.has_restricted_parent);
+    vary(&mut all, &syntaxes, |extension| &mut extension.syntax);
+    vary(&mut all, &federated, |extension| &mut extension.federated);
+    vary(&mut all, &apps, |extension| &mut extension.app);
+    vary(&mut all, &policies, |extension| &mut extension.quote_policy);
+    all
+}
+
+/// Replaces each post with one copy for each value that a field may have.
+fn vary<T: Clone>(posts: &mut Vec<Post>, values: &[T], field: fn(&mut PostExtension) -> &mut T) {
+    let mut varied = Vec::new();
+    for post in posts.iter() {
+        for value in values {
+            let mut copy = post.clone();
+            *field(&mut copy.extension) = value.clone();
+            varied.push(copy);
+        }
+    }
+    *posts = varied;
+}
+
+/// Whether every name in a request may have meant one of these recipients.
+fn has_recipients(cx: Context<'_>, request: &NewPost, restriction: &Restriction) -> bool {
+    request.to.iter().all(|name| {
         let named = names::resolve_name(cx.rows, name);
-        restriction
-            .recipients
-            .iter()
-            .chain([&cx.user])
-            .any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
-    };
-    let is_same = allows(&restriction.visibility) && request.to.iter().all(is_recipient);
-    if is_same { candidates(restriction.visibility, Some(restriction)) } else { Vec::new() }
+        let mut users = restriction.recipients.iter().chain([&cx.user]);
+        users.any(|user| named == Some(*user) || names::may_be_called(cx.rows, *user, name))
+    })
 }
 
 /// The accounts that the text of a restricted post mentions. Entries hold their ids, so the current rules apply at any cluster

@@ -24,7 +24,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
+use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision, Visibility};
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::{Markup, start_of_long};
 
@@ -35,7 +35,7 @@ pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revis
     let is_markdown = change.is_markdown;
     let change = &change.requested();
     let is_done = |known: &&KnownRevision<Change>| {
-        let is_retry = known.request == *cx.id && known.change.requested() == *change;
+        let is_retry = known.request == *cx.id && is_stored_as(change, &known.change);
         cx.held.holds(known.entry.id()) && (is_retry || (known.change.is_delete() && change.is_delete()))
     };
     row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| {
@@ -43,6 +43,15 @@ pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revis
         let starts_federating = is_shared && remote::federated(cx.rows, post).is_none();
         unchanged_since(cx, row, &build!(Change { is_markdown, ..change.clone() })).filter(|_| !starts_federating)
     })
+}
+
+/// Whether a requested change may have been stored as this one. Admission may have kept its post unlisted.
+fn is_stored_as(requested: &Change, stored: &Change) -> bool {
+    let mut stored = stored.requested();
+    if let Some((stored, requested)) = stored.presentation.as_mut().zip(requested.presentation.as_ref()) {
+        stored.unlisted &= requested.unlisted;
+    }
+    stored == *requested
 }
 
 /// The entry since which the post says what an edit would make it say.
@@ -62,7 +71,7 @@ fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -
 }
 
 /// A requested change with the text that readers see. It keeps the format of its post unless it names one, as each line of an
-/// import does.
+/// import does. It never makes an unlisted post public.
 fn rendered(cx: Context<'_>, requested: &Change, before: &Post) -> Change {
     let mut change = requested.requested();
     let is_markdown = requested.is_markdown.unwrap_or(before.extension.markup.is_some() && !cx.is_import());
@@ -70,6 +79,11 @@ fn rendered(cx: Context<'_>, requested: &Change, before: &Post) -> Change {
         let (text, markup) = Markup::render(&source);
         change.text = Some(text);
         change.markup = markup;
+    }
+
+    let was_unlisted = before.visibility() == Visibility::Unlisted && !cx.is_import() && !cx.is_remote();
+    if let Some(presentation) = &mut change.presentation {
+        presentation.unlisted |= was_unlisted;
     }
     change
 }
@@ -109,8 +123,7 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
             publish::check_thread(cx, post)?;
         }
         let mut after = before.clone().revised(&change);
-        after.extension.federated = after.extension.federated.or(requested.map(|_| Box::default()));
-        change.federated = federated::of_edit(cx, &after, requested)?;
+        change.federated = federated::of_edit(cx, &before, &after, requested)?;
         change.syntax = publish::syntax(cx, &after);
         after.extension.syntax = change.syntax;
         after.extension.federated = change.federated.clone();

@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
 use crate::social::moderation::Hidden;
+use crate::social::tables::by_time;
 use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
@@ -40,7 +41,7 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
 
 /// [`read`] for the post with a timestamp, without the other replies to its ancestors.
 pub(crate) fn context(viewer: &Viewer<'_>, at: Hlc, limit: u32) -> Result<QueryResponse, Refusal> {
-    let item = timelines::items_at(viewer.view, at).into_iter().find(|item| item.kind == Kind::Post);
+    let item = by_time::items_at(viewer.view, at).into_iter().find(|item| item.kind == Kind::Post);
     let post = item.and_then(|item| Some(PostId { author: item.user, request: item.cause(viewer.view.rows)?.request }));
     // The other error would name the id of a post that the viewer may not know.
     post.and_then(|post| read_below(viewer, &post, 1, limit).ok()).ok_or_else(timelines::no_such_post)

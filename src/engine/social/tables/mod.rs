@@ -4,6 +4,8 @@
 //! cluster version. Rows in `Meta` are local to a host, and are not part of the digest.
 
 pub(crate) mod backdated;
+pub(crate) mod boosts;
+pub(crate) mod by_time;
 pub mod calendar;
 pub(crate) mod cards;
 pub(crate) mod derived;

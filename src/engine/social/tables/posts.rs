@@ -15,7 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::poll::Poll;
-use gaggle_protocol::model::posts::post::{Change, Post, PostExtension, PostId, Presentation, Restriction};
+use gaggle_protocol::model::posts::post::{Audience, Change, Post, PostExtension, PostId, Presentation, Restriction};
 use gaggle_protocol::model::remote::Federated;
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::Part;
@@ -51,6 +51,10 @@ impl<'a> PostRow<'a> {
         type Start<'a> = ((Carriers, &'a [u8], bool), &'a [u8], Option<(UserId, &'a [u8])>, Option<Option<&'a [u8]>>);
         let (_, text, _, warning) = rows::decode_first::<Start<'_>>(row)?;
         Some([text, warning.flatten().unwrap_or_default()])
+    }
+
+    pub(crate) fn audience(&self) -> Audience {
+        Audience::of(&self.extension, self.presentation.as_deref())
     }
 
     /// Whether it is a remote reply that still waits for its parent.
@@ -91,6 +95,11 @@ pub(crate) fn request(rows: &dyn Rows, post: &PostId) -> Option<RequestRow<Paylo
         row.subject = tagged::encode(restriction);
     }
     Some(row)
+}
+
+/// The audience of a post that exists.
+pub(crate) fn audience(rows: &dyn Rows, post: &PostId) -> Option<Audience> {
+    Some(PostRow::decode(&find(rows, post)?.1)?.audience())
 }
 
 /// The restriction of a post, also of a deleted one; `None` if it is unrestricted or unknown.

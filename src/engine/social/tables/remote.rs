@@ -15,7 +15,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{FederationSite, SITE_KEY, account_uri, post_uri};
 use gaggle_protocol::model::former::{FormerAccount, former_id};
 use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::{
     Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
@@ -152,16 +151,6 @@ pub(crate) fn content(rows: &dyn Rows, author: UserId, post: &PostRow<'_>) -> Op
 pub(crate) fn state(rows: &dyn Rows, post: &PostId) -> RemoteState {
     let stored = |_| value(rows, post.author, Collection::RemoteState, &RecordKey::Post(post.clone())).get();
     activity_id::parse(&post.request).and_then(stored).unwrap_or_default()
-}
-
-/// Whether a boost is only for its account's followers.
-pub(crate) fn is_boost_restricted(rows: &dyn Rows, by: UserId, post: &RecordKey) -> bool {
-    is_private(value(rows, by, Collection::BoostVisibility, post))
-}
-
-/// Whether the visibility of a boost is followers-only.
-pub(crate) fn is_private(visibility: Value) -> bool {
-    visibility.into_text().is_some_and(|name| name.as_str() == Visibility::Private.name())
 }
 
 /// The scheme, host and port of a remote account.

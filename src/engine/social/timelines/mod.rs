@@ -12,22 +12,17 @@ mod sources;
 pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
 
 use self::sources::Sources;
-use crate::replica::keys;
-use crate::replica::log;
-use crate::replica::requests::RequestRow;
-use crate::replica::rows::Walk;
 use crate::social::accounts;
 use crate::social::blocks;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
+use crate::social::tables::spellings;
 use crate::social::tables::topic::Topic;
-use crate::social::tables::view::View;
-use crate::social::tables::{posts, spellings};
 use crate::social::viewer::{Filter, Follows, Reader, Viewer};
 use gaggle_base::time::Hlc;
-use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::query::{PostsQuery, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
@@ -100,6 +95,7 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         | Timeline::Versions(_)
         | Timeline::Search(_)
         | Timeline::At(_)
+        | Timeline::OwnBoost(_)
         | Timeline::One(_) => {
             return Ok((Sources::of(Vec::new()), Filter::Nothing));
         }
@@ -125,25 +121,8 @@ pub(crate) fn one(viewer: &Viewer<'_>, items: impl IntoIterator<Item = Item>) ->
     Err(no_such_post())
 }
 
-/// The posts and boosts with this timestamp, or with a retry that has it.
-pub(crate) fn items_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
-    // Retries that were merged before aliases existed are found in the log.
-    let in_log = || {
-        let entry = log::find::<Payload>(view.rows, view.upto, hlc)?;
-        Some(RequestRow::<Payload>::get(view.rows, entry.user, &entry.request)?.entries.first()?.hlc)
-    };
-    let items = items_listed_at(view, posts::resolve_alias(view.rows, hlc).unwrap_or(hlc));
-    items.is_empty().then(in_log).flatten().map_or(items, |hlc| items_listed_at(view, hlc))
-}
-
-fn items_listed_at(view: View<'_>, hlc: Hlc) -> Vec<Item> {
-    let mut items = Vec::new();
-    for (table, list) in [Source::POSTS, Source::all(Topic::Boosts)].iter().map(Source::place) {
-        let prefix = [&list[..], &keys::timestamp_of(hlc)].concat();
-        view.rows.ascend(table, &prefix, &keys::end(&prefix), &mut |key, value| {
-            items.extend(view.item(table, key, value));
-            Walk::On
-        });
-    }
-    items
+/// The viewer's boost of a post, if it is in effect.
+pub(crate) fn own_boost(viewer: &Viewer<'_>, post: &PostId) -> Option<Item> {
+    let (at, row) = viewer.view.turned_on(viewer.user, Collection::Boost, &RecordKey::Post(post.clone()))?;
+    Some(Item::of_record(viewer.user, at, row))
 }

@@ -236,6 +236,7 @@ impl Week<'_, '_> {
         let examples: Vec<_> = examples.filter(|(id, _)| seen.insert(id.author)).take(EXAMPLES_MAX).collect();
         let (_, name) = examples.first().filter(|_| examples.len() >= AUTHORS_MIN)?.clone();
         let preview = examples.iter().find_map(|(id, _)| embeds::link_preview(self.viewer.view.rows, id, &name));
+        let preview = preview.filter(|preview| self.viewer.may_see_preview(&preview.url));
         let empty = |age| build!(Activity { start: start(self.today.saturating_sub(age)), ..Activity::default() });
         let mut days: Vec<Activity> = (0..DAYS).map(empty).collect();
         for (day, [posts, authors]) in self.usage(hash) {

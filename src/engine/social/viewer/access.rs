@@ -7,12 +7,12 @@ use super::admitted::Admitted;
 use super::preferences::Preferences;
 use crate::replica::{meta, rows};
 use crate::social::moderation::Hidden;
+use crate::social::tables::boosts;
 use crate::social::tables::exclusions::Role;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records::RecordRow;
-use crate::social::tables::remote;
 use crate::social::tables::view::View;
 use crate::social::tables::{exclusions, names, posts, records};
 use crate::social::waves::hold::HeldWaves;
@@ -71,6 +71,7 @@ pub struct Viewer<'a> {
     /// Whether the viewer has a message in each conversation that was looked up.
     pub(super) has_written_in: RefCell<BTreeMap<ConversationId, bool>>,
     pub(super) held_waves: OnceCell<HeldWaves>,
+    pub(super) is_federating: OnceCell<bool>,
 }
 
 impl<'a> Viewer<'a> {
@@ -89,6 +90,7 @@ impl<'a> Viewer<'a> {
             marks: Default::default(),
             has_written_in: RefCell::default(),
             held_waves: OnceCell::new(),
+            is_federating: OnceCell::new(),
         }
     }
 
@@ -217,7 +219,7 @@ impl<'a> Viewer<'a> {
     /// [`Self::may_read`] for a rendered post, which may be a followers-only boost.
     pub(super) fn may_see(&self, details: &PostDetails) -> bool {
         let shows_boost = |name: &String| {
-            let visibility = details.boost_visibility.unwrap_or_default();
+            let visibility = details.boost_visibility.unwrap_or(details.visibility().min(Visibility::Unlisted));
             let needs_check = visibility.is_restricted() || self.admitted() == Admitted::Anonymous;
             !needs_check
                 || names::resolve_name(self.view.rows, name).is_some_and(|by| self.may_see_boost(by, visibility))
@@ -229,8 +231,13 @@ impl<'a> Viewer<'a> {
 
     /// Whether the viewer may know of an account's boost of a post.
     pub(crate) fn may_know_boost(&self, by: UserId, post: &RecordKey) -> bool {
-        let chosen = remote::value(self.view.rows, by, Collection::BoostVisibility, post).into_text();
-        self.may_see_boost(by, chosen.and_then(|name| name.as_str().parse().ok()).unwrap_or_default())
+        let of_post = || match (post, self.admitted()) {
+            // Only for a visitor does it matter whether that is unlisted.
+            (RecordKey::Post(post), Admitted::Anonymous) => Some(posts::audience(self.view.rows, post)?.visibility),
+            (_, _) => None,
+        };
+        let visibility = boosts::visibility(self.view.rows, by, post);
+        self.may_see_boost(by, visibility.unwrap_or_else(|| of_post().unwrap_or_default().min(Visibility::Unlisted)))
     }
 
     fn may_see_boost(&self, by: UserId, visibility: Visibility) -> bool {

@@ -15,6 +15,7 @@ use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::{RecordKey, key_of, operator_id};
 use gaggle_protocol::model::remote::RemoteMedia;
 use gaggle_protocol::model::remote::RemoteTally;
+use gaggle_protocol::model::users::preferences::Preferences;
 
 /// Whether the end of a post's poll has been recorded.
 pub(crate) fn is_poll_closed(rows: &dyn Rows, post: &PostId) -> bool {
@@ -56,13 +57,12 @@ fn remote_tally(rows: &dyn Rows, post: &PostId, view: &PollView) -> Option<Remot
     Some(tally)
 }
 
-/// Who may quote an unrestricted post: as its author set it later, or as the post says, or else by the author's setting.
+/// Who may quote an unrestricted post: as its author set it later, or as the post says, or else by the author's first default.
 pub(crate) fn quote_policy(rows: &dyn Rows, post: &PostId, written: Option<QuotePolicy>) -> QuotePolicy {
     let value = |collection, key| records::last(rows, post.author, collection, &key).map(|(_, row)| row.record.value);
     let setting = || {
         let preferences = value(Collection::Preferences, RecordKey::Own)?.into_text()?;
-        let preferences: serde_json::Value = serde_json::from_str(preferences.as_str()).ok()?;
-        serde_json::from_value::<QuotePolicy>(preferences.get("quote_policy")?.clone()).ok()
+        Some(Preferences::parse(preferences.as_str()).stored_quote_policy())
     };
     let changed = value(Collection::QuotePolicy, RecordKey::Post(post.clone())).and_then(|value| value.get());
     changed.or(written).or_else(|| consent::quote_policy(rows, post)).or_else(setting).unwrap_or_default()

@@ -17,6 +17,7 @@ pub(crate) mod mutes;
 mod opt_outs;
 mod outsiders;
 mod preferences;
+pub(crate) mod previews;
 pub(crate) mod reach;
 mod reader;
 mod render;

@@ -7,11 +7,14 @@ use super::access::Viewer;
 use super::admitted::Admitted;
 use crate::replica::keys;
 use crate::replica::rows::{self, Table};
+use crate::social::moderation;
+use crate::social::tables::boosts;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::remote;
+use crate::social::tables::scan::Ids;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
@@ -87,6 +90,19 @@ impl Viewer<'_> {
         // A count includes all that the host stores.
         let items = Merged::new(self.view.unbounded(), &[Source::all(list())], None).take(RECOUNTED_MAX);
         let hidden = items.filter(|item| item.kind == Kind::Post && item.subject.is_empty() && !self.admits_item(item));
+        count.saturating_sub(hidden.map(|_| 1).sum())
+    }
+
+    /// The number of a post's boosts, without those that their accounts hide from the viewer.
+    pub(crate) fn recount_boosts(&self, count: u32, post: impl FnOnce() -> PostId) -> u32 {
+        if count == 0 || self.admitted() != Admitted::Anonymous {
+            return count;
+        }
+        let rows = self.view.rows;
+        let key = RecordKey::Post(post());
+        let is_counted = |by: &UserId| !boosts::is_restricted(rows, *by, &key) && !moderation::is_suspended(rows, *by);
+        let boosters = Ids::owners_of(rows, Collection::Boost, &key).descending(None).take(RECOUNTED_MAX);
+        let hidden = boosters.filter(|by| !self.may_know_boost(*by, &key)).filter(is_counted);
         count.saturating_sub(hidden.map(|_| 1).sum())
     }
 

@@ -19,7 +19,7 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::tables::{given_id, remote};
+use crate::social::tables::{boosts, given_id, remote};
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::id::{Seq, UserId, VersionVector};
@@ -27,7 +27,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::poll::PollView;
-use gaggle_protocol::model::posts::post::{PostId, Restriction, Visibility};
+use gaggle_protocol::model::posts::post::{PostId, Restriction};
 use gaggle_protocol::model::posts::preview::link_of;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
 use gaggle_protocol::model::record::RecordKey;
@@ -54,6 +54,9 @@ impl Viewer<'_> {
         if !self.admit(details) {
             return None;
         }
+        details.preview.take_if(|preview| !self.may_see_preview(&preview.url));
+        let is_federating = || *self.is_federating.get_or_init(|| remote::is_federating(self.view.rows));
+        details.stays_on_site = (details.federated.is_none() && is_federating()).then_some(true);
         details.may_quote =
             details.quote_policy.map(|policy| self.may_quote(details.user, details.visibility(), policy));
         if let Some(view) = &mut details.poll {
@@ -63,6 +66,7 @@ impl Viewer<'_> {
             details.quote = Some(self.reveal_quote(*quoted));
         }
 
+        post.details.boosts = self.recount_boosts(post.details.boosts, || post.post_id());
         post.details.replies = self.recount(post.details.replies, || Topic::RepliesTo(post.post_id()));
         let quotes = self.recount(post.details.quotes.unwrap_or(0), || Topic::QuotesOf(post.post_id()));
         post.details.quotes = (quotes > 0).then_some(quotes);
@@ -179,8 +183,7 @@ impl<'a> Renderer<'a> {
         if record.collection == Collection::Boost {
             let details = &mut post.0.details;
             details.boosted_by = Some(self.name(item.user));
-            let chosen = remote::value(rows, item.user, Collection::BoostVisibility, &record.key).into_text();
-            let chosen = chosen.and_then(|name| name.as_str().parse::<Visibility>().ok());
+            let chosen = boosts::visibility(rows, item.user, &record.key);
             details.boost_visibility = chosen.filter(|_| details.restriction.is_none());
         }
         Some(post)

@@ -21,6 +21,7 @@ mod v14_standing;
 mod v15;
 mod v16;
 mod v17;
+mod v18;
 mod v5;
 mod v6;
 mod v7;

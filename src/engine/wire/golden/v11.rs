@@ -198,7 +198,13 @@ fn actions() -> Vec<Action> {
         backdated: Some(Wall(7)),
         state: None,
     };
-    let account = ActorDraft { actor: actor(), display_name: Some(text()), about: Some(text()), indexable: true };
+    let account = ActorDraft {
+        actor: actor(),
+        display_name: Some(text()),
+        about: Some(text()),
+        indexable: true,
+        web_visibility: None,
+    };
     let classification = Classification::default();
     let received = [
         Received::Actor(Box::new(account)),

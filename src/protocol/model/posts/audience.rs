@@ -1,4 +1,6 @@
-//! Who may read a post.
+//! Who may read a post or a boost: its [`Audience`], which the [planner](crate::planner::audience) decides.
+//!
+//! The stored formats spread an audience over several fields. [`Post::audience`](super::post::Post::audience) reads them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +12,47 @@ use super::conversation::ConversationId;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 
-/// Who may read a post, from the widest audience to the narrowest.
+/// Who may read a post or a boost. A reader must be within both of its parts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Audience {
+    /// Whom the author addresses.
+    pub visibility: Visibility,
+    /// Where those readers may be.
+    pub extent: Extent,
+}
+
+/// Where the readers of a post may be, from the widest extent to the narrowest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub enum Extent {
+    /// On this site and on other servers.
+    #[default]
+    Everywhere,
+    /// On this site, visitors included. The post was imported, or written while the site did not federate.
+    Site,
+    /// Only among the accounts of this site.
+    Members,
+}
+
+impl Audience {
+    /// The widest audience that is within both.
+    #[must_use]
+    pub fn within(self, other: Self) -> Self {
+        Self { visibility: self.visibility.max(other.visibility), extent: self.extent.max(other.extent) }
+    }
+}
+
+impl Extent {
+    /// The extent of a post with this mark for members, and with this data for other servers.
+    pub(crate) fn of<T>(members_only: Option<bool>, federated: Option<&T>) -> Self {
+        match (members_only, federated) {
+            (Some(_), _) => Self::Members,
+            (None, None) => Self::Site,
+            (None, Some(_)) => Self::Everywhere,
+        }
+    }
+}
+
+/// Whom the author of a post addresses, from the widest visibility to the narrowest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]

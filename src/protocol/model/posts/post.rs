@@ -5,7 +5,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::app::PostApp;
-pub use super::audience::{Restriction, Visibility};
+pub use super::audience::{Audience, Extent, Restriction, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
 use super::quote::QuotePolicy;
@@ -101,7 +101,7 @@ pub struct NewPost {
     /// Its display options.
     #[n(2)]
     pub presentation: Option<Box<Presentation>>,
-    /// Who may read it. `None` means the account's default, or the parent's visibility if that is narrower.
+    /// Whom it addresses. `None` means the account's default, or that of the parent or the quoted post if narrower.
     #[n(3)]
     pub visibility: Option<Visibility>,
     /// The original time of an imported post. Its mentions add no recipients, and no stream delivers it.
@@ -121,10 +121,10 @@ pub struct NewPost {
     /// The post that it quotes.
     #[n(51)]
     pub quote: Option<PostId>,
-    /// Who may quote it; `None` follows the author's setting.
+    /// Who may quote it; `None` means the author's default.
     #[n(52)]
     pub quote_policy: Option<QuotePolicy>,
-    /// `Some(true)` keeps it from other servers on a site that federates. Since cluster version 11.
+    /// Another name of [`Self::members_only`], which stored scheduled posts have.
     #[n(241)]
     pub local_only: Option<bool>,
     /// Set in the post of a remote account.
@@ -138,8 +138,7 @@ pub struct NewPost {
     /// `Some(true)` if its text is Markdown. Since cluster version 17.
     #[n(22)]
     pub is_markdown: Option<bool>,
-    /// `Some(true)` shows a public or unlisted post only to the site's accounts, and keeps any post from other servers.
-    /// Since cluster version 17.
+    /// `Some(true)` keeps it from visitors and other servers. Since cluster version 17.
     #[n(242)]
     pub members_only: Option<bool>,
     /// The key of its [alias](crate::model::former::Alias), if a takeover imports it. It may then federate. Since cluster
@@ -170,6 +169,11 @@ impl NewPost {
             members_only: None,
             former: None,
         }
+    }
+
+    /// The widest extent that its author allows.
+    pub fn extent(&self) -> Extent {
+        if [self.members_only, self.local_only].contains(&Some(true)) { Extent::Members } else { Extent::Everywhere }
     }
 
     /// Whether only a process of version 17 understands it.
@@ -208,7 +212,7 @@ pub struct Post {
 #[cbor(map)]
 #[non_exhaustive]
 pub struct PostExtension {
-    /// Who may read the post; `None` if everybody may.
+    /// Its readers, if it is followers-only or direct.
     #[n(0)]
     pub restriction: Option<Restriction>,
     /// Set if the post replies to a restricted one. That still hides the parent's id after retention has forgotten it.
@@ -230,7 +234,7 @@ pub struct PostExtension {
     /// The post that it quotes.
     #[n(51)]
     pub quote: Option<PostId>,
-    /// Who may quote it; `None` follows the author's setting.
+    /// Who may quote it; `None` means the author's [first default](crate::model::users::preferences::Preferences).
     #[n(52)]
     pub quote_policy: Option<QuotePolicy>,
     /// The rules by which its text is parsed, unless those of the first release apply.
@@ -249,7 +253,7 @@ pub struct PostExtension {
     #[n(22)]
     #[doc(hidden)]
     pub markup: Option<Box<Markup>>,
-    /// `Some(true)` if it has no audience, but only the site's accounts may read it.
+    /// `Some(true)` if only the site's accounts may read it. A restricted post has it since cluster version 18.
     #[n(242)]
     pub members_only: Option<bool>,
     /// The key of its [alias](crate::model::former::Alias), if it was written at a former server.
@@ -300,10 +304,23 @@ impl PostExtension {
     }
 }
 
+impl Audience {
+    /// The audience of a stored post.
+    pub fn of(extension: &PostExtension, presentation: Option<&Presentation>) -> Self {
+        let extent = Extent::of(extension.members_only, extension.federated.as_ref());
+        Self { visibility: Visibility::of(extension.restriction.as_ref(), presentation), extent }
+    }
+}
+
 impl Post {
     /// Who may read it.
     pub fn visibility(&self) -> Visibility {
         Visibility::of(self.extension.restriction.as_ref(), self.presentation.as_deref())
+    }
+
+    /// Its audience.
+    pub fn audience(&self) -> Audience {
+        Audience::of(&self.extension, self.presentation.as_deref())
     }
 
     /// The restriction as the subject of the post's request and index rows; empty if everybody may read the post.
@@ -505,7 +522,7 @@ pub struct Change {
     #[n(210)]
     #[doc(hidden)]
     pub exclusions: Option<UserId>,
-    /// Replaces that of the post. In a request of a local account, any value lets the post leave the site.
+    /// Replaces that of the post. In a request of a local account, any value shares the post with other servers.
     #[n(240)]
     #[doc(hidden)]
     pub federated: Option<Box<Federated>>,

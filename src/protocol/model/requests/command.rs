@@ -7,7 +7,9 @@
 //! | edit | resolves the uploads, stores the revision and the quote policy, and ends the uploads | the post |
 //! | vote, mark | resolves the post, and stores a vote, like, bookmark or pin | the post |
 //! | update profile | stores texts and pictures, and the settings that differ | the profile |
-//! | block | blocks and unfollows | |
+//! | boost | decides the boost's visibility, and stores both | the boost |
+//! | share | lets a post leave the site | the post |
+//! | block | blocks, and ends the follows in both directions | |
 //! | mark read | moves the read markers; that of notifications never moves back | that marker |
 //! | moderate | checks the caller's role, and stores the audit events and the action | |
 //! | update filter | merges the changed fields into a filter, and writes its rules | |
@@ -71,7 +73,7 @@ pub enum Action {
     /// Writes a record about a post, such as a like, and returns the post, which must be in the scope.
     #[n(5)]
     Mark(#[n(0)] PostRef, #[n(1)] Scope, #[n(2)] Collection, #[n(3)] Value),
-    /// Blocks and unfollows an account.
+    /// Blocks an account, and ends the follows in both directions.
     #[n(6)]
     Block(#[n(0)] String),
     /// Moves the read markers, and returns that of the notifications.
@@ -116,6 +118,13 @@ pub enum Action {
     /// Commits a batch of the takeover's pass with this id. Only for operators, since cluster version 17.
     #[n(185)]
     TakeOver(#[n(0)] gaggle_base::id::UserId, #[n(1)] FormerBatch),
+    /// Boosts a post, which must be in the scope, and returns the boost. Without a visibility, it has the caller's default.
+    /// Since version 18.
+    #[n(12)]
+    Boost(#[n(0)] PostRef, #[n(1)] Scope, #[n(2)] Option<Visibility>),
+    /// Lets other servers have a post of the caller that has stayed on the site, and returns it. Since version 18.
+    #[n(13)]
+    Share(#[n(0)] PostRef, #[n(1)] Scope),
 }
 
 /// A change of a filter's settings. Only the fields that differ are stored, so it undoes no concurrent change of another.
@@ -281,7 +290,7 @@ impl Action {
             Self::Publish(draft) | Self::Schedule(draft, _) => {
                 draft.parent.iter_mut().chain(&mut draft.quote).collect()
             }
-            Self::Vote(post, ..) | Self::Mark(post, ..) => vec![post],
+            Self::Vote(post, ..) | Self::Mark(post, ..) | Self::Boost(post, ..) | Self::Share(post, _) => vec![post],
             Self::Operations(_) | Self::Edit(..) | Self::Block(_) | Self::UpdateProfile(_) => Vec::new(),
             Self::MarkRead { .. } | Self::Moderate(..) | Self::DeleteAccount | Self::UpdateFilter(..) => Vec::new(),
             Self::Receive(_) | Self::AdvanceBulk(_) | Self::ExpireRemote(..) => Vec::new(),

@@ -27,6 +27,10 @@ pub struct Dated {
     #[n(190)]
     #[doc(hidden)]
     pub post_restriction: Option<(Visibility, Vec<UserId>)>,
+    /// `Some(true)` for a follow that is not in effect. Since version 18.
+    #[n(191)]
+    #[doc(hidden)]
+    pub is_pending: Option<bool>,
 }
 
 /// The writes that can be dated. It does not hold an operation, so that a request cannot nest without limit.

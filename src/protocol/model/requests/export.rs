@@ -78,4 +78,7 @@ pub struct ExportItem {
     #[n(242)]
     #[doc(hidden)]
     pub is_private_boost: Option<bool>,
+    /// `Some(true)` for a follow that is not in effect. It is exported again when that changes. Since version 18.
+    #[n(243)]
+    pub is_pending: Option<bool>,
 }

@@ -120,7 +120,7 @@ impl Operation {
         Self::set_account(Collection::Follow, name, Value::Off)
     }
 
-    /// Blocks and unfollows an account.
+    /// Blocks and unfollows an account. The block itself ends the follow by that account.
     pub fn block(name: impl Into<String>) -> [Self; 2] {
         let name = name.into();
         [Self::set_account(Collection::Block, name.clone(), Value::On), Self::unfollow(name)]
@@ -144,6 +144,15 @@ impl Operation {
     /// Removes a conversation from the caller's list until it has a message after this timestamp.
     pub fn remove_conversation(conversation: ConversationId, upto: Hlc) -> Self {
         Self::set(Collection::ConversationRemoved, RecordKey::Id(conversation.0), Value::of(&Marker { upto }))
+    }
+
+    /// The post that it boosts.
+    pub fn boosted(&self) -> Option<&PostId> {
+        let Self::Record(Record { collection: Collection::Boost, key: RecordKey::Post(post), value: Value::On }) = self
+        else {
+            return None;
+        };
+        Some(post)
     }
 
     /// The acknowledgement level that applies to this write if the client or the topology requests `requested`.

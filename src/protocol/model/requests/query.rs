@@ -109,6 +109,9 @@ pub enum Timeline {
     /// The post with this timestamp, its ancestors, and the replies below it. Since version 15.
     #[n(242)]
     Context(#[n(0)] Hlc),
+    /// The caller's boost of a post. Since version 18.
+    #[n(243)]
+    OwnBoost(#[n(0)] PostId),
 }
 
 impl Timeline {

@@ -12,7 +12,7 @@ use crate::model::collection::Collection;
 use crate::model::media::attachment::Attachment;
 use crate::model::posts::app::PostApp;
 use crate::model::posts::poll::PollView;
-use crate::model::posts::post::{ConversationId, PostId, Presentation, Restriction, Visibility};
+use crate::model::posts::post::{Audience, ConversationId, Extent, PostId, Presentation, Restriction, Visibility};
 use crate::model::posts::preview::LinkPreview;
 use crate::model::posts::quote::{QuotePolicy, QuoteState};
 use crate::model::record::{RecordKey, Value};
@@ -102,7 +102,7 @@ pub struct PostDetails {
     /// Its display options.
     #[n(10)]
     pub presentation: Option<Box<Presentation>>,
-    /// Who may read it; `None` if everybody may.
+    /// Its readers, if it is followers-only or direct.
     #[n(11)]
     pub restriction: Option<Restriction>,
     /// The names of the audience's recipients, in the same order.
@@ -152,9 +152,12 @@ pub struct PostDetails {
     #[n(22)]
     #[doc(hidden)]
     pub markup: Option<Box<Markup>>,
-    /// `Some(true)` if it is public or unlisted, but only the site's accounts may read it.
+    /// `Some(true)` if only the site's accounts may read it.
     #[n(242)]
     pub members_only: Option<bool>,
+    /// `Some(true)` if the site federates, but other servers do not get this post.
+    #[n(243)]
+    pub stays_on_site: Option<bool>,
 }
 
 /// A quoted post, as a viewer gets it.
@@ -182,6 +185,16 @@ impl PostDetails {
     /// Who may read the post.
     pub fn visibility(&self) -> Visibility {
         Visibility::of(self.restriction.as_ref(), self.presentation.as_deref())
+    }
+
+    /// The audience of the post.
+    pub fn audience(&self) -> Audience {
+        Audience { visibility: self.visibility(), extent: Extent::of(self.members_only, self.federated.as_ref()) }
+    }
+
+    /// What apps call local-only: the post is for members, or stays on a site that federates.
+    pub fn is_local_only(&self) -> bool {
+        self.members_only.or(self.stays_on_site).is_some()
     }
 
     /// What it has if another server wrote it.

@@ -20,9 +20,12 @@ pub struct Preferences {
     pub privacy: String,
     pub sensitive: bool,
     pub language: Option<String>,
-    /// Who may quote the posts that have no policy of their own. The cluster reads this key too.
+    /// Who may quote a new post that names no policy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quote_policy: Option<QuotePolicy>,
+    /// What that default was before its first change. It still applies to the posts that are stored without a policy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_quote_policy: Option<QuotePolicy>,
     /// `Some(true)` if the posts of apps that name no format are Markdown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub markdown: Option<bool>,
@@ -48,6 +51,7 @@ impl Default for Preferences {
             sensitive: false,
             language: None,
             quote_policy: None,
+            first_quote_policy: None,
             markdown: None,
             fields: Vec::new(),
         }
@@ -90,7 +94,24 @@ impl Preferences {
         for (name, value) in patch.into_iter().filter(|(_, value)| !value.is_null()) {
             merged[name] = value;
         }
-        serde_json::from_value(merged)
+
+        let mut after: Self = serde_json::from_value(merged)?;
+        if after.stored_quote_policy() != self.stored_quote_policy() {
+            after.first_quote_policy = Some(self.stored_quote_policy());
+        }
+        Ok(after)
+    }
+
+    /// Who may quote the posts that are stored without a policy. No change of the default alters it.
+    pub fn stored_quote_policy(&self) -> QuotePolicy {
+        self.first_quote_policy.or(self.quote_policy).unwrap_or_default()
+    }
+
+    /// The policy that a new post stores. Most need none, and so keep the shortest format.
+    pub fn quote_policy_of_new(&self, requested: Option<QuotePolicy>) -> Option<QuotePolicy> {
+        let policy = requested.or(self.quote_policy).unwrap_or_default();
+        let is_implied = policy == QuotePolicy::Public && self.stored_quote_policy() == QuotePolicy::Public;
+        (!is_implied).then_some(policy)
     }
 
     /// The visibility in [`Self::privacy`]. An unknown one must not widen an audience.
@@ -106,9 +127,6 @@ impl Preferences {
         options.language = options.language.take().or(usual.language);
         post.presentation = (*options != Presentation::default()).then_some(options);
         post.is_markdown = post.is_markdown.or(self.markdown).filter(|is_markdown| *is_markdown);
-        // Apps send a policy with every post, so it is omitted where it restricts nothing.
-        post.quote_policy
-            .take_if(|policy| [*policy, self.quote_policy.unwrap_or_default()] == [QuotePolicy::Public; 2]);
     }
 
     /// The default presentation of the user's posts, apart from their visibility.

@@ -4,8 +4,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::posts::post::Presentation;
 
-/// Which of an account's posts anonymous clients see. The names are GoToSocial's.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, minicbor::Encode, minicbor::Decode)]
+/// Which of an account's posts anonymous clients see, from the most to the fewest. The names are GoToSocial's.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Default,
+    Serialize,
+    Deserialize,
+    minicbor::Encode,
+    minicbor::Decode,
+)]
 #[serde(rename_all = "snake_case")]
 #[cbor(index_only)]
 pub enum WebVisibility {
@@ -22,6 +35,20 @@ pub enum WebVisibility {
 }
 
 impl WebVisibility {
+    /// The choice of an actor with `hidesToPublicFromUnauthedWeb` and `hidesCcPublicFromUnauthedWeb`.
+    pub fn hiding([public, unlisted]: [bool; 2]) -> Self {
+        match (public, unlisted) {
+            (true, _) => Self::None,
+            (false, true) => Self::Public,
+            (false, false) => Self::Unlisted,
+        }
+    }
+
+    /// The inverse of [`Self::hiding`].
+    pub fn hides(self) -> [bool; 2] {
+        [self == Self::None, self != Self::Unlisted]
+    }
+
     /// Whether it covers a post with these display options.
     pub fn shows(self, options: Option<&Presentation>) -> bool {
         match self {

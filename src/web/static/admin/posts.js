@@ -3,7 +3,7 @@
 import { html } from "../vendor/preact-htm.js";
 import { put, remove } from "../api.js";
 import { Gallery } from "../components/gallery.js";
-import { VisibilityMark } from "../components/visibility.js";
+import { AudienceMarks } from "../components/visibility.js";
 import { content } from "../content.js";
 import { t } from "../lib/i18n.js";
 import { Ago } from "../time.js";
@@ -30,7 +30,7 @@ export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChang
   </div>`;
   return html`<div class="admin-post">
     <p class="hint">
-      <${Handle} name=${status.account.acct} /> · <${Ago} at=${status.created_at} /> <${VisibilityMark} value=${status.visibility} />
+      <${Handle} name=${status.account.acct} /> · <${Ago} at=${status.created_at} /> <${AudienceMarks} of=${status} />
       ${isRemoved && html` <span class="tag">${t("Removed")}</span>`}
       ${status.since_report === "edited" && html` <span class="tag">${t("Edited since the report")}</span>`}
       ${status.since_report === "deleted" && html` <span class="tag">${t("Deleted since the report")}</span>`}

@@ -33,7 +33,7 @@ export function Quote({ quote: { state, quoted_status: status } }) {
   const excerpt = status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status);
   return html`<a class="embed quote" href="/@${account.acct}/${id}">
     <span class="by"><${Avatar} of=${account} size=${20} /> <b class="name">${richNameOf(account)}</b> <span class="acct">@${account.acct}</span></span>
-    <span class="lines" dir=${directionOf(excerpt)}>${withEmoji(excerpt, status.emojis)}</span>
+    <span class="lines" dir=${directionOf(excerpt)} data-nosnippet=${account.noindex || undefined}>${withEmoji(excerpt, status.emojis)}</span>
     ${!status.spoiler_text && html`<${Thumbnails} status=${status} />`}
   </a>`;
 }

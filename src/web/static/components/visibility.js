@@ -2,34 +2,28 @@
 
 import { html } from "../vendor/preact-htm.js";
 import { icon } from "../icons.js";
-import { hasNarrowAudiences } from "../lib/audiences.js";
-import { isLocalOnly } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
 import { me } from "../me.js";
-import { useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Status} Status */
-/** @typedef {import("../lib/entities.js").Visibility | "members"} Visibility The API has a flag for the last one. */
+/** @typedef {import("../lib/entities.js").Visibility} Visibility */
+/** @typedef {{ visibility?: Visibility, members_only?: boolean | null, local_only?: boolean | null }} Audience */
 
 /** @type {Visibility[]} From the widest audience to the narrowest. */
-const ORDER = ["public", "unlisted", "members", "private", "direct"];
+const ORDER = ["public", "unlisted", "private", "direct"];
 
 /** @type {Record<Visibility, { label: string, symbol: string, audience: string }>} */
 const LEVELS = {
   public: { label: t("Public"), symbol: "globe", audience: t("Visible to everyone.") },
   unlisted: { label: t("Unlisted"), symbol: "moon", audience: t("Visible to everyone, but not shown in public timelines.") },
-  members: { label: t("Members only"), symbol: "members", audience: t("Visible only to people who are logged in to this site.") },
   private: { label: t("Followers only"), symbol: "lock", audience: t("Visible only to followers and people mentioned.") },
   direct: { label: t("Direct"), symbol: "mail", audience: t("Visible only to people mentioned.") },
 };
 
+const MEMBERS = { label: t("Members only"), symbol: "members", audience: t("Visible only to people who are logged in to this site.") };
+const LOCAL = { label: t("Local only"), symbol: "home", audience: t("This post is not sent to other servers.") };
+
 export const OPERATOR_NOTE = t("Messages are not end-to-end encrypted. This server's operators can read them.");
-
-/** @type {(post: { visibility: Visibility, members_only?: boolean | null }) => Visibility} */
-export const visibilityOf = ({ visibility, members_only: isForMembers }) => (isForMembers && isWider(visibility, "members") ? "members" : visibility);
-
-/** @type {(visibility?: Visibility) => object} The parameters that give a new post this visibility. */
-export const audienceParams = (visibility) => (visibility === "members" ? { visibility: "public", members_only: true } : { visibility });
 
 /** @type {(one: Visibility, other: Visibility) => boolean} */
 export const isWider = (one, other) => ORDER.indexOf(one) < ORDER.indexOf(other);
@@ -44,7 +38,7 @@ export const defaultVisibility = () => me.value?.source?.privacy ?? "public";
  */
 export function replyVisibility(parent) {
   if (!parent) return "direct";
-  return isWider(visibilityOf(parent), defaultVisibility()) ? defaultVisibility() : visibilityOf(parent);
+  return isWider(parent.visibility, defaultVisibility()) ? defaultVisibility() : parent.visibility;
 }
 
 /**
@@ -79,13 +73,12 @@ export const visibilityOptions = (levels) => levels.map((level) => html`<option 
  * @param {(value: Visibility) => void} [props.onChange] Omitted if the visibility cannot be changed.
  */
 export function VisibilitySelect({ value, hintId, onChange }) {
-  const hasMembers = useSignal(hasNarrowAudiences);
   /** @param {{ target: HTMLSelectElement }} event */
   const change = ({ target }) => onChange?.(/** @type {Visibility} */ (target.value));
   return html`<label class="visibility-select ${value}">
     ${icon(LEVELS[value].symbol)}
     <select name="visibility" aria-label=${t("Visibility")} aria-describedby=${hintId} value=${value} disabled=${!onChange} onChange=${change}>
-      ${visibilityOptions(ORDER.filter((level) => level !== "members" || hasMembers || level === value))}
+      ${visibilityOptions(ORDER)}
     </select>
   </label>`;
 }
@@ -95,12 +88,15 @@ export function VisibilitySelect({ value, hintId, onChange }) {
  * @param {object} props
  * @param {string} props.id
  * @param {Visibility} props.value
+ * @param {boolean} props.isForMembers
+ * @param {boolean} props.stays Whether it stays on a site that federates.
  * @param {Status | null} props.parent The post being replied to, if any.
  */
-export function AudienceHint({ id, value, parent }) {
+export function AudienceHint({ id, value, isForMembers, stays, parent }) {
   const isWidened = parent && !isWider(parent.visibility, "private") && isWider(value, parent.visibility);
   const sentences = [
-    value !== "public" && LEVELS[value].audience,
+    isForMembers && isWider(value, "private") ? MEMBERS.audience : value !== "public" && LEVELS[value].audience,
+    stays && LOCAL.audience,
     value === "private" && !me.value?.locked && t("Your account is not locked, so anyone can follow you."),
     value === "direct" && OPERATOR_NOTE,
     isWidened && t("Your reply will be visible to more people than the post you are replying to."),
@@ -109,26 +105,24 @@ export function AudienceHint({ id, value, parent }) {
 }
 
 /**
- * Marks a post that is not public.
+ * Marks a post that is not for everybody.
  * @param {object} props
- * @param {Visibility} [props.value]
+ * @param {Audience} props.of
  * @param {string} [props.id]
  */
-export function VisibilityMark({ value, id }) {
-  if (!value || value === "public") return null;
-  const { label, symbol, audience } = LEVELS[value];
-  return html`<span id=${id} class="visibility-mark ${value}" title=${audience}>${icon(symbol)} ${label}</span>`;
+export function AudienceMarks({ of: { visibility = "public", members_only: isForMembers, local_only: stays }, id }) {
+  /** @type {[string, typeof MEMBERS][]} */
+  const marks = [];
+  if (visibility !== "public") marks.push([visibility, LEVELS[visibility]]);
+  if (stays && visibility !== "direct") marks.push(isForMembers ? ["members", MEMBERS] : ["local", LOCAL]);
+  return marks.map(
+    ([kind, { label, symbol, audience }], index) =>
+      html`<span id=${index === 0 ? id : undefined} class="visibility-mark ${kind}" title=${audience}>${icon(symbol)} ${label}</span>`,
+  );
 }
 
-/** @param {{ status: Status }} props Marks a post that stays on a site that federates. */
-export const LocalMark = ({ status }) =>
-  isLocalOnly(status) &&
-  status.visibility !== "direct" &&
-  !status.members_only &&
-  html`<span class="visibility-mark local" title=${t("This post is not sent to other servers.")}>${icon("home")} ${t("Local only")}</span>`;
-
 /** @param {{ isOn: boolean, onToggle?: () => void }} props The composer's switch. Without `onToggle` it cannot be changed. */
-export const LocalSwitch = ({ isOn, onToggle }) =>
-  html`<button type="button" class="icon-button attach" data-action="local-only" aria-label=${t("Local only")} title=${t("Local only")} aria-pressed=${String(isOn)} disabled=${!onToggle} onClick=${onToggle}>
-    ${icon("home")}
+export const MembersSwitch = ({ isOn, onToggle }) =>
+  html`<button type="button" class="icon-button attach" data-action="members-only" aria-label=${MEMBERS.label} title=${MEMBERS.label} aria-pressed=${String(isOn)} disabled=${!onToggle} onClick=${onToggle}>
+    ${icon(MEMBERS.symbol)}
   </button>`;

@@ -1,8 +1,6 @@
 // Delete and redraft. The post's content waits in the outbox, like a rejected post, until it is sent again or discarded.
 
 import { get } from "../api.js";
-import { visibilityOf } from "../components/visibility.js";
-import { isLocalOnly } from "../lib/federation.js";
 import { deletePost, discardRefused, keepForRedraft } from "../outbox.js";
 import { pollText } from "../polls/poll.js";
 import { notice } from "../posts.js";
@@ -39,13 +37,13 @@ export async function deleteForRedraft(id) {
     warning: status.spoiler_text,
     reply: status.in_reply_to_id ?? undefined,
     format,
-    visibility: visibilityOf(status),
+    visibility: status.visibility,
     media: mediaOf(status),
     poll: status.poll ? pollOf(status) : undefined,
     quote: status.quote?.quoted_status?.id,
     quotePolicy: quotePolicyOf(status),
     language: status.language,
-    localOnly: isLocalOnly(status) || undefined,
+    localOnly: status.local_only || undefined,
   });
   const deleted = await deletePost(id, { keepsMedia: true });
   if (!deleted) {

@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, getAll, put, remove } from "../api.js";
 import { Quote } from "../components/embeds.js";
 import { Placeholders } from "../components/placeholders.js";
-import { VisibilityMark, visibilityOf } from "../components/visibility.js";
+import { AudienceMarks } from "../components/visibility.js";
 import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
@@ -59,7 +59,7 @@ function Item({ item, onChange }) {
   /** @param {Scheduled["media_attachments"][number]} one */
   const preview = (one) => (one.preview_url ? html`<img key=${one.id} src=${one.preview_url} alt=${one.description ?? t("Attachment")} />` : t("Audio"));
   return html`<section class="settings scheduled" data-scheduled=${id}>
-    <h2><time datetime=${at}>${shortTime(at)}</time> <${VisibilityMark} value=${visibilityOf(params)} /></h2>
+    <h2><time datetime=${at}>${shortTime(at)}</time> <${AudienceMarks} of=${params} /></h2>
     ${error && html`<p role="alert">${t("This post could not be published: {error}", { error })}</p>`}
     ${params.in_reply_to_id && html`<p class="reply-to">${icon("reply")} ${t("Replying to")}</p><${Referenced} id=${params.in_reply_to_id} />`}
     ${params.spoiler_text && html`<p dir="auto"><b>${params.spoiler_text}</b></p>`}

@@ -7,6 +7,7 @@
  * @property {string} id
  * @property {string} acct The name, followed by `@domain` if the account is remote.
  * @property {Emoji[]} emojis
+ * @property {boolean} [noindex] Whether search engines must keep out.
  * @property {boolean} indexable Whether searches find its public posts.
  * @property {boolean} hide_collections Whether its follows and followers are hidden.
  * @property {boolean} locked Whether new followers need approval.
@@ -28,7 +29,7 @@
  * @property {boolean} sensitive
  * @property {Attachment[]} media_attachments
  * @property {{ state: string } | null} [quote]
- * @property {boolean} [local_only] False if other servers may know the post.
+ * @property {boolean} [local_only] True if the post is for members or stays on a site that federates, and false if other servers may know it.
  * @property {true} [members_only] Present if only the accounts of this site may read it.
  */
 

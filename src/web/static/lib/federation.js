@@ -14,9 +14,6 @@ export const serverOf = ({ acct }) => acct.split("@")[1] ?? "";
 /** @type {(account: { acct: string }) => boolean} */
 export const isRemote = (account) => serverOf(account) !== "";
 
-/** @type {(status?: import("./entities.js").Status | null) => boolean} Whether a post stays on a site that federates. */
-export const isLocalOnly = (status) => Boolean(federates.value && status && status.local_only !== false && !isRemote(status.account));
-
 /** @type {(text: string) => string} The other server that a handle or a URL names, if the site federates. */
 export function serverIn(text) {
   const isUrl = /^https?:/i.test(text);

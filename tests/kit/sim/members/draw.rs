@@ -161,7 +161,7 @@ impl Draw<'_> {
         }
         let asks_for_members = self.unique.is_multiple_of(4) && !intent.visibility.is_restricted();
         let has_members_parent = parent.as_ref().is_some_and(|parent| self.history.posts[parent].intent.is_for_members);
-        intent.is_for_members = asks_for_members || (has_members_parent && !intent.visibility.is_restricted());
+        intent.is_for_members = asks_for_members || has_members_parent;
         let mut text = self.text(intent.visibility);
         let mut to = Vec::new();
         if self.dice.chance(if intent.visibility == Visibility::Direct { 900 } else { 300 }) {

@@ -169,6 +169,7 @@ fn an_edit_and_a_direct_message_are_hidden_until_the_block_is_lifted() {
     ours.copy_log(&theirs);
     assert!(posts.iter().all(|post| ours.shows(EVE, post) && !ours.shows(BOB, post)));
     theirs.run(ANN, Operation::set_account(Collection::Block, "bob", Value::Off));
+    theirs.run(BOB, Operation::follow("ann"));
     ours.copy_log(&theirs);
     ours.merge_tables(&theirs);
     assert!(posts.iter().all(|post| ours.shows(BOB, post)));

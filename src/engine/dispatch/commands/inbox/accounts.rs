@@ -18,7 +18,7 @@ use gaggle_protocol::planner::plan::{Condition, Plan};
 /// Writes what differs from the stored account.
 pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> Result<(), Refusal> {
     let Sender { view, user, .. } = sender;
-    let ActorDraft { actor, display_name, about, indexable } = draft;
+    let ActorDraft { actor, display_name, about, indexable, web_visibility } = draft;
     let Some(name) = actor.registered_name().filter(|_| remote_id(&actor.uri) == user) else {
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
@@ -42,6 +42,7 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> 
         (Collection::About, RecordKey::Own, about.clone().map_or(Value::Off, Value::Text)),
         (Collection::SearchOptOut, RecordKey::Own, toggle(!indexable)),
     ];
+    records.extend(web_visibility.map(|shown| (Collection::WebVisibility, RecordKey::Own, shown.value())));
     let renamed = before.as_ref().filter(|before| before.handle != actor.handle);
     records.extend(renamed.map(|before| (Collection::RemoteHandle, handle(&before.handle), Value::Off)));
     for (collection, key, value) in records {

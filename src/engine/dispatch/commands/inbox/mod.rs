@@ -19,7 +19,7 @@ use crate::replica::rows;
 use crate::social::context::bad_request;
 use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::moderation;
-use crate::social::tables::{names, records, remote};
+use crate::social::tables::{names, records};
 use crate::social::viewer::consent::quote_with_stamp;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{RequestId, UserId};
@@ -137,15 +137,16 @@ fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
 
 /// Stores a boost that is not public.
 fn boost(sender: Sender<'_>, plan: &mut Plan, uri: &str, post: &PostId, visibility: Visibility) -> Result<(), Refusal> {
-    let name = visibility.name().parse().map_err(|_| bad_request("no such visibility"))?;
-    restrict_boost(sender, plan, post, Value::Text(name));
+    restrict_boost(sender, plan, post, visibility.boost_value());
     turn_on(sender, plan, uri, &Toggle::Boost(post.clone()))
 }
 
 /// Sets the visibility of a new boost. One that is in effect is never widened, because the activity may be a late retry.
 fn restrict_boost(sender: Sender<'_>, plan: &mut Plan, post: &PostId, value: Value) {
     let key = RecordKey::Post(post.clone());
-    if remote::is_private(value.clone()) || !sender.view.is_on(sender.user, Collection::Boost, &key) {
+    if Visibility::of_boost(&value).is_some_and(Visibility::is_restricted)
+        || !sender.view.is_on(sender.user, Collection::Boost, &key)
+    {
         update(sender, plan, Collection::BoostVisibility, key, value);
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::dispatch::query::QueryRequest;
 use crate::service::testing::club::{ANN, BOB, lock, mark, new_post, reply, text};
+use crate::service::testing::federation::newest;
 use crate::service::testing::federation::{BASE, DAY, EVE, FAY, NOW, connected, inboxes};
 use crate::service::testing::host::{Host, refused, user};
 use gaggle_base::build;
@@ -51,7 +52,7 @@ fn a_post_its_edit_and_its_delete_go_only_to_its_audience() {
 
 #[test]
 fn a_local_post_does_not_exist_for_other_servers_until_its_author_shares_it() {
-    let mut host = connected();
+    let mut host = newest(connected());
     let local = |visibility, words| build!(NewPost { local_only: Some(true), ..new_post(visibility, words) });
     let chosen = host.publish(ANN, local(Visibility::Public, "here, @eve@eve.example"));
     let below = host.publish(ANN, reply(&chosen, Visibility::Public, "below"));

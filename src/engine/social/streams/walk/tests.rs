@@ -201,6 +201,7 @@ fn a_stream_applies_a_block_and_its_end_with_and_without_the_log() {
     let from = host.store_state().vector;
     for (value, text) in [(Value::Off, "before"), (Value::On, "meanwhile"), (Value::Off, "after")] {
         drop(host.try_ask(2, &format!("block-{text}"), WriteOp::set_person(Setting::Block, "ann", value)));
+        drop(host.try_ask(1, &format!("follow-{text}"), WriteOp::join("bob")));
         host.say(2, text, None);
     }
     let logged = delivered(&host, &from, limits::FEED_ENTRIES_MAX);

@@ -45,7 +45,7 @@ impl PostsQuery {
                 PostList::Versions(post)
             }
             Timeline::Direct | Timeline::Conversation(_) | Timeline::List(_) => return None,
-            Timeline::Quotes(_) | Timeline::Remote | Timeline::Context(_) => return None,
+            Timeline::Quotes(_) | Timeline::Remote | Timeline::Context(_) | Timeline::OwnBoost(_) => return None,
         };
         Some(Question::Timeline { of, limit, since, before, after })
     }

@@ -233,6 +233,7 @@ impl From<Exported> for ExportItem {
             post_created: None,
             post_recipients: None,
             is_private_boost: None,
+            is_pending: None,
         }
     }
 }

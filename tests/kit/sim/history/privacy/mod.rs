@@ -302,6 +302,10 @@ impl Privacy {
             post.extension.restriction.iter().flat_map(|restriction| restriction.recipients.clone()).collect();
         self.tally.restricted += u64::from(carriers.is_empty() && intent.visibility.is_restricted());
         let carrier = Carrier { entry: entry.id, hlc: entry.hlc, recipients };
+        // Before cluster version 18, a restricted post has no mark for members.
+        if intent.visibility.is_restricted() && post.extension.members_only.is_none() {
+            intent.is_for_members = false;
+        }
         let differs = post.visibility() != intent.visibility
             || post.extension.members_only.is_some() != intent.is_for_members
             || !carrier.recipients.iter().all(|user| intent.recipients.contains(user));

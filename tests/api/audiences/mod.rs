@@ -1,14 +1,57 @@
 //! Posts for members only, posts that are hidden from visitors, followers-only boosts and barred logins, on every route.
 
+mod choices;
+mod copies;
+mod derived;
+
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-use crate::site::Site;
+use crate::site::{OPEN, Site};
 use crate::visibility::{PUBLIC_STREAMS, SENTINEL, act, open, open_socket, path_of, read_until, slug, update};
 use gaggle_testkit::http::browser::Browser;
+use gaggle_testkit::http::federation::{FEDERATING, user_at};
 use gaggle_testkit::http::forms::with_scopes;
+use gaggle_testkit::http::peer::{Peer, uri};
 use gaggle_testkit::processes::App;
 use gaggle_testkit::processes::app::text;
+
+/// A public site that federates. Cy follows Ann and Bob from the server `far`.
+struct Federating {
+    site: Site,
+    ann: App,
+    bob: App,
+    far: Peer,
+}
+
+impl Federating {
+    async fn start() -> Self {
+        let site = Site::with(&format!("{OPEN}{FEDERATING}"));
+        let far = Peer::start(site.gateway()).await;
+        let [ann, bob] = block_in_place(|| {
+            far.actor("cy", json!({}));
+            ["ann", "bob"].map(|name| {
+                let user = user_at(site.gateway(), name);
+                far.act("cy", "Follow", &uri(&user));
+                far.take("Accept");
+                user
+            })
+        });
+        Self { site, ann, bob, far }
+    }
+
+    /// Runs a test that blocks.
+    async fn run(test: impl FnOnce(&Self)) {
+        let all = Self::start().await;
+        block_in_place(|| test(&all));
+    }
+
+    /// All that a server has got, up to a post with which Ann marks the end.
+    fn received_by(&self, server: &Peer) -> Vec<Value> {
+        let last = send(&self.ann, json!({"status": SENTINEL}), &json!({"visibility": "public"}));
+        server.take_until(&json!(format!("{}/activity", text(&last["uri"]))))
+    }
+}
 
 /// A way to keep a post from anonymous clients.
 struct Row {
