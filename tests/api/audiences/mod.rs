@@ -3,6 +3,7 @@
 mod choices;
 mod copies;
 mod derived;
+mod random;
 
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
