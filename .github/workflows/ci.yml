@@ -25,8 +25,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # tests/release/api reads the last release from the history.
-          fetch-depth: 0
           persist-credentials: false
       - name: Install Python and Rust
         run: |
