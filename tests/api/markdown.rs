@@ -106,3 +106,15 @@ fn plain_text_is_the_default_until_a_user_chooses_markdown() {
     update(&ann, &json!({"source": {"status_content_type": "text/plain"}}));
     assert_eq!(content(None), "<p>*a*</p>");
 }
+
+#[test]
+fn a_search_for_an_address_finds_a_link_with_a_text() {
+    let site = Site::start();
+    let [ann] = site.users(["ann"]);
+    let status = write(&ann, "[the story](https://news.test/Grey_heron)");
+    let found = |address: &str| ann.get(&format!("/api/v2/search?q={address}"))["statuses"][0]["id"].clone();
+    assert_eq!(
+        [found("https://news.test/Grey_heron"), found("https://news.test/other")],
+        [status["id"].clone(), json!(null)]
+    );
+}

@@ -64,7 +64,8 @@ fn check_previews(peer: &Peer, ann: &App) {
     let attached = peer.create("bo", "see", json!({"attachment": {"type": "Link", "href": url}}));
     until(["Thaw"; 2], || [&linked, &attached].map(|note| copy(ann, note)["card"]["title"].clone()));
     assert_eq!(copy(ann, &attached)["content"], "<p>see</p>");
-    assert_eq!(resolve(ann, "statuses", &url).unwrap()["uri"], linked["id"]);
+    let found = ann.get(&format!("/api/v2/search?q={url}"));
+    assert_eq!([0, 1].map(|index| &found["statuses"][index]["uri"]), [&attached["id"], &linked["id"]]);
 }
 
 fn check_edits(peer: &Peer, ann: &App) {

@@ -125,13 +125,15 @@ pub(crate) fn searched(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> Strin
     if text.contains(NON_JOINER) { format!("{text}\n{}", text.replace(NON_JOINER, "")) } else { text }
 }
 
-/// The warning, text, alt texts and options of the poll of the post with this key.
+/// The warning, text, alt texts, options of the poll and addresses of the links of the post with this key.
 pub(super) fn texts(rows: &dyn Rows, key: &[u8], post: &PostRow<'_>) -> String {
     let warning = post.presentation.as_ref().and_then(|how| how.warning.as_ref()).map_or("", PostText::as_str);
     let content = keys::parse_listed(key).and_then(|(_, author)| remote::content(rows, author, post));
     let remote = Vec::from_iter(content.iter().flat_map(RemoteContent::texts));
     let descriptions = post.extension.attachments.iter().flatten().flat_map(|one| &one.description);
     let further = descriptions.chain(post.extension.poll.iter().flat_map(|poll| &poll.options)).chain(&remote);
+    let links = post.extension.markup.iter().flat_map(|markup| &markup.links).map(|(_, url)| url);
+    let further = further.chain(links).chain(content.iter().flat_map(|content| &content.link));
     Vec::from_iter([warning, post.text].into_iter().chain(further.map(String::as_str))).join("\n")
 }
 

@@ -86,7 +86,9 @@ impl SearchState {
     }
 }
 
-/// Format 3 has dictionaries. In format 4 they also have alt texts, polls and the whole text of remote posts.
+/// Format 3 has dictionaries. In format 4 they also have alt texts, polls and the whole text of remote posts, and
+/// in format 5 the addresses of links that have a text.
 fn current_format(rows: &dyn Rows) -> [u8; 1] {
-    [if meta::version(rows) >= capability::FULL_FEDERATION { 4 } else { 3 }]
+    let later = [capability::FULL_FEDERATION, capability::SEARCHED_LINKS];
+    [3 + later.into_iter().map(|since| u8::from(meta::version(rows) >= since)).sum::<u8>()]
 }

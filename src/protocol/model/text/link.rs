@@ -1,5 +1,6 @@
 //! Where links start and end. `web/static/lib/length.js` follows the same rules, and a browser test compares the two.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use unicode_normalization::char::is_combining_mark;
@@ -17,6 +18,7 @@ const BRACKETS: [(char, char); 3] = [('(', ')'), ('[', ']'), ('{', '}')];
 pub(super) fn find(text: &str) -> Vec<Range<usize>> {
     let mut links = Vec::new();
     let mut from = 0;
+    let mut stretch = Stretch::default();
     for (colon, _) in text.match_indices("://") {
         // Phones capitalize the first word of a sentence.
         let start_of = |scheme: &str| {
@@ -30,7 +32,12 @@ pub(super) fn find(text: &str) -> Vec<Range<usize>> {
         let rest = &text[colon + 3..];
         let host = authority(rest);
         if !host.is_empty() && !is_user_name(&rest[host.len()..]) {
-            from = colon + 3 + host.len() + path(&rest[host.len()..], &text[from..start]).len();
+            let path = colon + 3 + host.len();
+            let has_path = text[path..].starts_with(['/', '?', '#']);
+            if has_path && path >= stretch.end {
+                stretch = Stretch::new(text, path);
+            }
+            from = if has_path { stretch.end_of_path(text, path, &text[from..start]) } else { path };
             links.push(start..from);
         }
     }
@@ -81,22 +88,60 @@ fn domain(text: &str) -> &str {
     }
 }
 
-/// The path, query and fragment with which a text starts. `before` is the text in front of the link.
-fn path<'a>(text: &'a str, before: &str) -> &'a str {
-    if !text.starts_with(['/', '?', '#']) {
-        return "";
-    }
-    let ends_link = |char: char| {
-        char.is_whitespace() || char.is_control() || AFTER_LINK.contains(char) || "`—\u{200b}".contains(char)
-    };
-    let mut path = run(text, |char| !ends_link(char));
-    for mark in ENCLOSING.into_iter().filter(|mark| is_open(before, *mark)) {
-        let closes = |at: &usize| !path[at + 1..].starts_with(|char: char| char.is_ascii_alphanumeric());
-        if let Some(at) = path.rmatch_indices(mark).map(|(at, _)| at).find(closes) {
-            path = path[..at].trim_end_matches(mark);
+/// A part of a text without a character that ends a link. Many links may begin in it, so it is read only once.
+#[derive(Default)]
+struct Stretch {
+    end: usize,
+    /// For each enclosing mark, its runs up to each place where it could close.
+    closing: [Vec<Range<usize>>; ENCLOSING.len()],
+    /// The closing bracket of each opening one that has a partner.
+    partners: BTreeMap<usize, usize>,
+}
+
+impl Stretch {
+    fn new(text: &str, start: usize) -> Self {
+        let ends_link = |char: char| {
+            char.is_whitespace() || char.is_control() || AFTER_LINK.contains(char) || "`—\u{200b}".contains(char)
+        };
+        let all = run(&text[start..], |char| !ends_link(char));
+        let mut stretch = Self { end: start + all.len(), ..Self::default() };
+        let mut open: Vec<(usize, char)> = Vec::new();
+        let mut equal = (start, ' ');
+        for (at, char) in all.char_indices().map(|(at, char)| (start + at, char)) {
+            equal = if equal.1 == char { equal } else { (at, char) };
+            if let Some(mark) = ENCLOSING.iter().position(|mark| *mark == char) {
+                let closes = !text[at + 1..].starts_with(|next: char| next.is_ascii_alphanumeric());
+                stretch.closing[mark].extend(closes.then_some(equal.0..at));
+            } else if let Some((_, close)) = BRACKETS.into_iter().find(|(opening, _)| *opening == char) {
+                open.push((at, close));
+            } else if BRACKETS.iter().any(|(_, close)| *close == char) {
+                match open.pop_if(|(_, close)| *close == char) {
+                    Some((opening, _)) => drop(stretch.partners.insert(opening, at)),
+                    None => open.clear(),
+                }
+            }
         }
+        stretch
     }
-    balanced(path).trim_end_matches(TRAILING)
+
+    /// The end of the path, query and fragment that begin at `start`. `before` is the text in front of the link.
+    fn end_of_path(&self, text: &str, start: usize, before: &str) -> usize {
+        let mut end = self.end;
+        for (_, runs) in ENCLOSING.into_iter().zip(&self.closing).filter(|(mark, _)| is_open(before, *mark)) {
+            let last = runs[..runs.partition_point(|run| run.end < end)].last();
+            end = last.filter(|run| run.end >= start).map_or(end, |run| run.start);
+        }
+
+        // It also ends at the first bracket that has no partner in it.
+        let mut at = start;
+        while let Some(length) = text[at..end].find(['(', ')', '[', ']', '{', '}']) {
+            match self.partners.get(&(at + length)).filter(|partner| **partner < end) {
+                Some(partner) => at = partner + 1,
+                None => end = at + length,
+            }
+        }
+        start + text[start..end].trim_end_matches(TRAILING).len()
+    }
 }
 
 /// Whether the last of these marks in a text starts a word, and so waits for the one that closes it.
@@ -107,17 +152,51 @@ fn is_open(text: &str, mark: char) -> bool {
     })
 }
 
-/// A path up to the first bracket that has no partner in it.
-fn balanced(path: &str) -> &str {
-    let mut open: Vec<(usize, char)> = Vec::new();
-    for (at, char) in path.char_indices() {
-        if let Some((_, close)) = BRACKETS.into_iter().find(|(opening, _)| *opening == char) {
-            open.push((at, close));
-        } else if BRACKETS.iter().any(|(_, close)| *close == char) && open.pop_if(|(_, close)| *close == char).is_none()
-        {
-            open.push((at, char));
-            break;
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// The rule in its plain form, which reads the whole rest for each link. Stored indexes depend on it.
+    fn path<'a>(text: &'a str, before: &str) -> &'a str {
+        let mut path = run(text, |char| char != ' ');
+        for mark in ENCLOSING.into_iter().filter(|mark| is_open(before, *mark)) {
+            let closes = |at: &usize| !path[at + 1..].starts_with(|char: char| char.is_ascii_alphanumeric());
+            if let Some(at) = path.rmatch_indices(mark).map(|(at, _)| at).find(closes) {
+                path = path[..at].trim_end_matches(mark);
+            }
+        }
+        balanced(path).trim_end_matches(TRAILING)
+    }
+
+    /// A path up to the first bracket that has no partner in it.
+    fn balanced(path: &str) -> &str {
+        let mut open: Vec<(usize, char)> = Vec::new();
+        for (at, char) in path.char_indices() {
+            if let Some((_, close)) = BRACKETS.into_iter().find(|(opening, _)| *opening == char) {
+                open.push((at, close));
+            } else if BRACKETS.iter().any(|(_, close)| *close == char)
+                && open.pop_if(|(_, close)| *close == char).is_none()
+            {
+                open.push((at, char));
+                break;
+            }
+        }
+        &path[..open.first().map_or(path.len(), |(at, _)| *at)]
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(5_000))]
+
+        #[test]
+        fn a_stretch_gives_each_link_the_path_of_the_plain_rule(text in "([*_~'|()\\[\\]{}. aé]|-http://x\\.y/){1,30}") {
+            let mut from = 0;
+            for link in find(&text) {
+                let start = link.start + "http://x.y".len();
+                prop_assert_eq!(&text[start..link.end], path(&text[start..], &text[from..link.start]));
+                from = link.end;
+            }
         }
     }
-    &path[..open.first().map_or(path.len(), |(at, _)| *at)]
 }

@@ -30,8 +30,14 @@ impl Markup {
     /// The text and the markup of a post. Markdown that shows nothing is taken for plain text.
     pub fn render(source: &PostText) -> (PostText, Option<Box<Self>>) {
         let markup = Self { source: source.clone(), words: Vec::new(), links: Vec::new() };
-        let mut writer =
-            TextWriter { text: String::new(), markup, margins: Vec::new(), numbers: Vec::new(), breaks: 0 };
+        let mut writer = TextWriter {
+            text: String::new(),
+            markup,
+            margins: Vec::new(),
+            numbers: Vec::new(),
+            numbered_end: None,
+            breaks: 0,
+        };
         tokens(source.as_str()).into_iter().for_each(|token| writer.write(token));
 
         match PostText::stored(writer.text) {
@@ -55,6 +61,8 @@ struct TextWriter {
     margins: Vec<&'static str>,
     /// The next number of each open list.
     numbers: Vec<Option<u64>>,
+    /// Where the last list has ended, if it was numbered.
+    numbered_end: Option<usize>,
     /// The line breaks that precede the next text.
     breaks: usize,
 }
@@ -101,7 +109,8 @@ impl TextWriter {
             self.push("> ");
             self.margins.push("> ");
         } else if let Element::List(first) = element {
-            self.breaks = self.breaks.max(usize::from(!self.numbers.is_empty()));
+            let continues = first.is_some() && self.numbered_end == Some(self.text.len());
+            self.breaks = if continues { 1 } else { self.breaks.max(usize::from(!self.numbers.is_empty())) };
             self.numbers.push(*first);
         } else if *element == Element::Item {
             let number = self.numbers.last_mut().and_then(|next| next.replace(next.as_ref()?.saturating_add(1)));
@@ -117,7 +126,8 @@ impl TextWriter {
                 self.margins.pop();
                 self.breaks = self.breaks.max(1);
             }
-            Element::List(_) => {
+            Element::List(first) => {
+                self.numbered_end = first.map(|_| self.text.len());
                 self.numbers.pop();
                 self.breaks = if self.numbers.is_empty() { 2 } else { self.breaks };
             }
@@ -189,13 +199,17 @@ impl<'a> Written<'a> {
 
     /// The text with the URL of each link after that link's text, for readers who cannot click.
     pub fn with_urls(self) -> String {
-        let mut text = self.text.to_owned();
-        for (end, url) in self.markup.into_iter().flat_map(|markup| &markup.links).rev() {
-            if text.get(..to_usize(*end)).is_some_and(|before| !before.ends_with(url.as_str())) {
-                text.insert_str(to_usize(*end), &format!(" <{url}>"));
+        let mut text = String::with_capacity(self.text.len());
+        let mut done = 0;
+        for (end, url) in self.markup.into_iter().flat_map(|markup| &markup.links) {
+            let Some(before) = self.text.get(done..to_usize(*end)) else { continue };
+            text.push_str(before);
+            done += before.len();
+            if !before.trim_end_matches('/').ends_with(url.trim_start_matches("mailto:").trim_end_matches('/')) {
+                text.extend([" <", url, ">"]);
             }
         }
-        text
+        text + &self.text[done..]
     }
 }
 
@@ -238,6 +252,7 @@ mod tests {
             ("[run](javascript:alert(1)) [](https://x.example/)", "run (javascript:alert(1)) https://x.example/"),
             ("&#27;[31m", "\u{fffd}[31m"),
             ("[note]: unused", "[note]: unused"),
+            ("3. Mai\n17. Mai", "3. Mai\n17. Mai"),
         ] {
             assert_eq!(with(source, |written| written.with_urls()), expected);
         }
@@ -252,6 +267,20 @@ mod tests {
             assert_eq!(named, [Part::Mention("@ann"), Part::Mention("@bob"), Part::Hashtag("#d")]);
             assert_eq!(Vec::from_iter(written.handles()), ["@gil@far.example"]);
         });
+    }
+
+    #[test]
+    fn an_escape_does_not_cut_a_name_and_nothing_turns_code_into_a_mention() {
+        with(r"@bob\_lee @cat&#95;s #grey\_heron https://x.example/\~a\_b", |written| {
+            let named = Vec::from_iter(written.parts().into_iter().filter(|part| !matches!(part, Part::Plain(_))));
+            let link = Part::Link("https://x.example/~a_b");
+            assert_eq!(named, [Part::Mention("@bob_lee"), Part::Mention("@cat_s"), Part::Hashtag("#grey_heron"), link]);
+        });
+        for before in ["<rant>\n", "<!-- ", "</p> ", "a <b title='", "[1]: "] {
+            for name in ["`@eve`", r"\@eve"] {
+                assert_eq!(with(&format!("{before}{name}'>"), |written| written.mentions().count()), 0, "{before}");
+            }
+        }
     }
 
     #[test]
