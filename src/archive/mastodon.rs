@@ -25,17 +25,21 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         _ => return Err(skipped("not a post")),
     }
     let micros = parse_micros(note["published"].as_str().unwrap_or(text(&activity["published"])), &[]);
-    let mut words = html::to_text(text(&note["content"]));
+    let content = text(&note["content"]);
+    let words = html::to_text(content);
+    let markdown = html::to_markdown(content);
+    let is_faithful = markdown.as_ref().is_none_or(|markdown| html::is_faithful(markdown, content));
+    let mut ending = String::new();
     let mut changes = Vec::new();
     let options: String = list(&note["oneOf"]).iter().chain(list(&note["anyOf"])).map(poll_option).collect();
     if !options.is_empty() {
-        words = format!("{words}\n{options}");
+        ending = format!("\n{options}");
         changes.push("a poll became text".to_owned());
     }
     if let Some(quoted) = ["quote", "quoteUri", "quoteUrl", "_misskey_quote"].iter().find_map(|key| note[key].as_str())
     {
-        if !words.contains(quoted) && !text(&note["content"]).contains("quote-inline") {
-            words = format!("{words}\n\n{quoted}");
+        if !words.contains(quoted) && !content.contains("quote-inline") {
+            ending = format!("{ending}\n\n{quoted}");
         }
         changes.push("a quote became a link".to_owned());
     }
@@ -51,10 +55,13 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         description: text(&attachment["name"]).to_owned(),
         focus: hundredths(&attachment["focalPoint"][0]).zip(hundredths(&attachment["focalPoint"][1])),
     };
-    Ok(OldPost {
+    let domain = host_of(&uri).unwrap_or_else(|| "unknown.invalid".to_owned());
+    let whole = |words: &str| with_domain(&format!("{words}{ending}"), &domain);
+    let mut post = OldPost {
         micros: micros.ok_or_else(|| skipped("it has no valid date"))?,
         parent: note["inReplyTo"].as_str().map(str::to_owned),
-        text: with_domain(&words, &host_of(&uri).unwrap_or_else(|| "unknown.invalid".to_owned())),
+        text: whole(markdown.as_ref().unwrap_or(&words)),
+        plain: markdown.is_some().then(|| whole(&words)),
         warning: printable(text(&note["summary"])),
         sensitive: note["sensitive"] == true,
         language: note["contentMap"].as_object().and_then(|by_language| by_language.keys().next().cloned()),
@@ -63,7 +70,11 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         media: list(&note["attachment"]).iter().map(media).collect(),
         changes,
         uri,
-    })
+    };
+    if !is_faithful {
+        post.drop_formatting();
+    }
+    Ok(post)
 }
 
 fn hundredths(coordinate: &Value) -> Option<i8> {
@@ -122,7 +133,7 @@ fn followers(activity: &Value) -> String {
 fn quote_policy(activity: &Value) -> Option<QuotePolicy> {
     let approved = list(&activity["object"]["interactionPolicy"].get("canQuote")?["automaticApproval"]);
     if approved.iter().any(|one| PUBLIC.contains(&text(one))) {
-        None
+        Some(QuotePolicy::Public)
     } else if approved.iter().any(|one| text(one) == followers(activity)) {
         Some(QuotePolicy::Followers)
     } else {

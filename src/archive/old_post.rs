@@ -15,17 +15,29 @@ pub(super) struct OldPost {
     pub(super) micros: u64,
     /// The `uri` of the post that it replies to.
     pub(super) parent: Option<String>,
-    /// Plain text, in which every mention has a domain.
+    /// Its source, in which every mention has a domain.
     pub(super) text: String,
+    /// The same without formatting, if the source is Markdown.
+    pub(super) plain: Option<String>,
     pub(super) warning: String,
     pub(super) sensitive: bool,
     pub(super) language: Option<String>,
     pub(super) visibility: Visibility,
-    /// Who could quote it, unless everybody could.
+    /// Who could quote it, if the archive says.
     pub(super) quote_policy: Option<QuotePolicy>,
     pub(super) media: Vec<OldMedia>,
     /// What had to be changed, for the report.
     pub(super) changes: Vec<String>,
+}
+
+impl OldPost {
+    /// Takes the plain text in place of the Markdown.
+    pub(super) fn drop_formatting(&mut self) {
+        if let Some(plain) = self.plain.take() {
+            self.text = plain;
+            self.changes.push("formatting was lost".to_owned());
+        }
+    }
 }
 
 /// An attachment of an archived post.

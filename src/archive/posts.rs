@@ -134,7 +134,7 @@ impl<D: Destination> Writer<'_, D> {
             && let Some(id) = local_id(self.author, &split::part_uri(&old.uri, texts.len()))
             && let Some(here) = find(self.client, &id).await?.filter(|here| here.details.edited.is_none())
         {
-            texts.push(here.text);
+            texts.push(here.source().to_owned());
         }
         Ok(texts)
     }
@@ -269,6 +269,7 @@ impl<D: Destination> Writer<'_, D> {
         post.presentation = (presentation != Presentation::default()).then(|| presentation.into());
         post.attachments = (!attachments.is_empty()).then(|| attachments.to_vec());
         post.visibility = Some(old.visibility);
+        post.is_markdown = old.plain.is_some().then_some(true);
         post.quote_policy = old.quote_policy;
         post.created = Some(Hlc::at(time));
         match self.client.write(Operation::Post(post)).id(id.request).await {

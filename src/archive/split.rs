@@ -13,6 +13,10 @@ const PARTS_MAX: usize = 200;
 ///
 /// `stored` has the parts that an earlier import has written, perhaps under another limit. The thread continues them.
 pub(super) fn into_thread(mut post: OldPost, limit: TextLimit, stored: &[String]) -> Vec<OldPost> {
+    // A cut could fall into code or a link.
+    if post.plain.is_some() && parts(&post.text, &post.warning, limit, stored).is_none_or(|parts| parts.len() > 1) {
+        post.drop_formatting();
+    }
     let whole = std::mem::take(&mut post.text);
     let Some(parts) = parts(&whole, &post.warning, limit, stored).filter(|parts| parts.len() > 1) else {
         return vec![OldPost { text: whole, ..post }];

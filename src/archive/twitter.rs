@@ -146,6 +146,7 @@ impl Tweets {
         let media = list(tweet["extended_entities"].get("media").unwrap_or(&tweet["entities"]["media"]));
         let words = with_full_links(&whole.unwrap_or(written), list(&tweet["entities"]["urls"]), media);
         Ok(OldPost {
+            plain: None,
             quote_policy: None,
             uri: uri_of(id),
             micros,

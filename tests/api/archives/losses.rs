@@ -159,3 +159,15 @@ async fn a_rejected_list_or_a_skipped_row_changes_nothing() {
         assert!(saved("following_accounts.csv").contains(",false,false,\"en, fr\""));
     });
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_keeps_formatting() {
+    let (_site, [ann, ben]) = start();
+    block_in_place(|| {
+        let source = "We meet on ~~Monday~~ **Friday**, 2 * 3 [times](https://club.test/a_b)";
+        let post =
+            ann.call("POST", "/api/v1/statuses", "", &json!({"status": source, "content_type": "text/markdown"}));
+        check_counts(&import(&ben, "", &download(&ann, "archive.zip")), [1, 0, 0]);
+        assert_eq!(column(&statuses(&ben, &ben), "content"), json!([post["content"]]));
+    });
+}
