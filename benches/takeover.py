@@ -179,7 +179,7 @@ def measure(binary: Path, folder: Path, members: int, kill_after: float | None) 
 
             psql(address, CHANGE)
             add_files(address, folder / "media")
-            last, seconds, costs = take_over(cluster, address)
+            last, seconds, costs = take_over(cluster, address, "--finish")
             print(f"  last pass: {costs}; {last['changes']}, 1/{first_seconds / seconds:.1f} of the first")
             print("  rows:", {row["what"]: (row["taken"], row["omitted"]) for row in last["rows"]}, flush=True)
             check_posts(cluster, address)

@@ -32,6 +32,8 @@ pub(crate) struct Site {
     pub(crate) settings: Vec<(&'static str, String)>,
     /// The records of the staff under which it does.
     pub(crate) records: Vec<Item>,
+    /// What the cluster does otherwise than the server's configuration says.
+    pub(crate) narrowings: Vec<String>,
 }
 
 /// A part of what one row means.
@@ -51,6 +53,11 @@ pub(crate) enum Item {
     Post(Box<Post>),
     /// A post whose date is when it is to be published.
     Scheduled(Box<Post>),
+    /// The deletion of a post that was taken only as the evidence of a report.
+    Deletion {
+        by: OldId,
+        post: OldId,
+    },
     /// A boost with its visibility.
     Boost(Act, Visibility),
     /// A vote with the indexes of its options.
@@ -350,6 +357,7 @@ impl<'a> Needs<'a> {
             Item::Markers(markers) => self.timestamps.extend(markers.home.as_deref()),
             Item::Narrowed(_)
             | Item::Member(_)
+            | Item::Deletion { .. }
             | Item::Remote { .. }
             | Item::MutedThread { .. }
             | Item::App(_)

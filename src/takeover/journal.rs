@@ -31,6 +31,7 @@ const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS state (id INTEGER PRIMARY KEY, value BLOB);
     CREATE TABLE IF NOT EXISTS writes (name BLOB PRIMARY KEY, digest INTEGER, number INTEGER, round INTEGER) WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS files (path TEXT PRIMARY KEY, file BLOB) WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS missing_files (path TEXT PRIMARY KEY) WITHOUT ROWID;
     CREATE TEMP TABLE stale (number INTEGER PRIMARY KEY, name BLOB);";
 
 /// A write's account and request id.
@@ -256,6 +257,17 @@ impl Journal {
         let parameters = params![path, tagged::encode(file)];
         self.sql(|connection| {
             connection.prepare_cached("REPLACE INTO files VALUES (?, ?)")?.execute(parameters).map(drop)
+        })
+    }
+
+    /// Whether a pass that has ended has listed a file as missing.
+    pub(crate) fn was_missing(&self, path: &str) -> Result<bool, Error> {
+        self.sql(|connection| connection.prepare_cached("SELECT 1 FROM missing_files WHERE path = ?")?.exists([path]))
+    }
+
+    pub(crate) fn add_missing(&self, path: &str) -> Result<(), Error> {
+        self.sql(|connection| {
+            connection.prepare_cached("REPLACE INTO missing_files VALUES (?)")?.execute([path]).map(drop)
         })
     }
 }

@@ -101,6 +101,7 @@ pub(crate) fn domain_rule(row: &Row, severity: Severity) -> Converted {
         rejects_reports: row.flag("reject_reports"),
         public_comment: comment("public_comment"),
         private_comment: comment("private_comment"),
+        is_obfuscated: row.flag("obfuscate").then_some(true),
     };
     // A long comment must not cost the block.
     let mut narrowed = None;
@@ -166,6 +167,11 @@ pub(crate) fn hidden_timelines() -> Vec<Item> {
 /// The reasons that apply, as items.
 pub(crate) fn narrowed<const N: usize>(reasons: [(bool, &str); N]) -> impl Iterator<Item = Item> {
     reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| Item::Narrowed(reason.to_owned()))
+}
+
+/// Whether the staff have marked all posts of an account as sensitive. The row of the post has the part `author`.
+pub(crate) fn has_sensitized_author(post: &Row) -> bool {
+    post.first("author").is_some_and(|author| author.has("sensitized_at"))
 }
 
 pub(crate) fn poll_id(row: &Row) -> Converted {

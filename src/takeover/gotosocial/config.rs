@@ -1,5 +1,6 @@
 //! The settings of a GoToSocial that its database lacks.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use yaml_rust2::{Yaml, YamlLoader};
@@ -10,11 +11,21 @@ use gaggle_ops::error::Error;
 
 const FILE_BYTES_MAX: usize = 1 << 20;
 /// GoToSocial's defaults.
-const POST_CHARS: i64 = 5_000;
-const ATTACHMENTS: i64 = 6;
+const POST_CHARS: usize = 5_000;
+const ATTACHMENTS: usize = 6;
 
 /// Its configuration file, if that is given.
 pub(super) struct Config(Option<Yaml>);
+
+/// The value under a key, in any letter case.
+fn member<'a>(mapping: &'a Yaml, name: &str) -> Option<&'a Yaml> {
+    let is_meant = |key: &Yaml| key.as_str().is_some_and(|key| key.eq_ignore_ascii_case(name));
+    mapping.as_hash()?.iter().find(|(key, value)| is_meant(key) && !value.is_null()).map(|(_, value)| value)
+}
+
+fn unreadable(name: &str, value: &str, expected: &str) -> Error {
+    Error::invalid(format!("the configuration has {name}: {value:?}, which is not {expected}"))
+}
 
 impl Config {
     pub(super) fn read(path: Option<&Path>) -> Result<Self, Error> {
@@ -22,27 +33,46 @@ impl Config {
         let invalid = |error: String| Error::invalid(format!("cannot read {}: {error}", path.display()));
         let text = read_file(path, FILE_BYTES_MAX).map_err(|error| invalid(error.to_string()))?;
         let settings = YamlLoader::load_from_str(&text).map_err(|error| invalid(error.to_string()))?.pop();
-        let settings = settings.filter(Yaml::is_hash).ok_or_else(|| invalid("it has no settings".to_owned()))?;
-        Ok(Self(Some(settings)))
+        let config = Self(Some(settings.unwrap_or(Yaml::Null)));
+        // GoToSocial does not start without a host, so any other file lacks settings that the server has had.
+        if config.text("host").is_none() {
+            return Err(invalid("it has no `host`, so it is not the configuration of a GoToSocial".to_owned()).hint(
+                "write settings from the environment into a YAML file: GTS_ACCOUNT_DOMAIN becomes account-domain",
+            ));
+        }
+        Ok(config)
     }
 
     pub(super) fn is_given(&self) -> bool {
         self.0.is_some()
     }
 
-    /// A setting. The file may also nest it under the first word of its name.
-    fn get(&self, name: &str) -> Option<&Yaml> {
-        let all = self.0.as_ref()?;
-        let nested = name.split_once('-').map(|(group, rest)| &all[group][rest]);
-        [&all[name]].into_iter().chain(nested).find(|value| !value.is_badvalue() && !value.is_null())
-    }
-
+    /// A setting in lowercase, whether it is quoted or not. The file may also nest it under the first word of its name.
     pub(super) fn text(&self, name: &str) -> Option<String> {
-        self.get(name)?.as_str().filter(|text| !text.is_empty()).map(str::to_lowercase)
+        let all = self.0.as_ref()?;
+        let nested = || name.split_once('-').and_then(|(group, rest)| member(member(all, group)?, rest));
+        let text = match member(all, name).or_else(nested)? {
+            Yaml::String(text) | Yaml::Real(text) => text.trim().to_lowercase(),
+            Yaml::Integer(number) => number.to_string(),
+            Yaml::Boolean(flag) => flag.to_string(),
+            Yaml::Array(_) | Yaml::Hash(_) | Yaml::Alias(_) | Yaml::Null | Yaml::BadValue => return None,
+        };
+        Some(text).filter(|text| !text.is_empty())
     }
 
-    pub(super) fn is_on(&self, name: &str) -> bool {
-        self.get(name).and_then(Yaml::as_bool) == Some(true)
+    pub(super) fn is_on(&self, name: &str) -> Result<bool, Error> {
+        match self.text(name).as_deref() {
+            Some("true" | "t" | "1") => Ok(true),
+            None | Some("false" | "f" | "0") => Ok(false),
+            Some(other) => Err(unreadable(name, other, "true or false")),
+        }
+    }
+
+    /// A limit, as far as the cluster allows it.
+    fn limit(&self, name: &str, default: usize, allowed: RangeInclusive<usize>) -> Result<String, Error> {
+        let parse = |text: String| text.parse().map_err(|_| unreadable(name, &text, "a whole number"));
+        let value = self.text(name).map_or(Ok(default), parse)?;
+        Ok(value.clamp(*allowed.start(), *allowed.end()).to_string())
     }
 
     pub(super) fn is_allow_list(&self) -> Result<bool, Error> {
@@ -55,14 +85,14 @@ impl Config {
 
     /// The settings of a cluster that behaves alike.
     pub(super) fn settings(&self) -> Result<Vec<(&'static str, String)>, Error> {
-        let number = |name, default, least: usize, most: usize| {
-            let value = self.get(name).and_then(Yaml::as_i64).unwrap_or(default);
-            usize::try_from(value).unwrap_or(least).clamp(least, most).to_string()
-        };
-        let characters = number("statuses-max-chars", POST_CHARS, limits::POST_CHARS_MAX, limits::LONG_POST_CHARS_MAX);
-        let attachments =
-            number("statuses-media-max-files", ATTACHMENTS, limits::POST_ATTACHMENTS_MAX, limits::WIDE_ATTACHMENTS_MAX);
-        let is_open = self.is_on("accounts-registration-open");
+        let characters =
+            self.limit("statuses-max-chars", POST_CHARS, limits::POST_CHARS_MAX..=limits::LONG_POST_CHARS_MAX)?;
+        let attachments = self.limit(
+            "statuses-media-max-files",
+            ATTACHMENTS,
+            limits::POST_ATTACHMENTS_MAX..=limits::WIDE_ATTACHMENTS_MAX,
+        )?;
+        let is_open = self.is_on("accounts-registration-open")?;
 
         let mut settings = vec![
             ("federation.signed_fetches", "true".to_owned()),

@@ -17,6 +17,7 @@ const VISIBILITIES: [(&str, Visibility); 5] = [
     (MUTUALS, Visibility::Direct),
     ("6", Visibility::Direct),
 ];
+const AUTHORS: &str = "SELECT id AS link, sensitized_at FROM accounts WHERE id IN ({ids})";
 const LOCAL: &str = "(SELECT id FROM accounts WHERE domain IS NULL)";
 
 /// The condition for a post or boost `t` that is in a home timeline, and from the week before the newest local post.
@@ -52,6 +53,7 @@ pub(super) fn tables() -> Vec<Table> {
     );
     let posts = Table::new("posts", "statuses", post)
         .only(&is_taken())
+        .with_query("author", "account_id", "accounts", AUTHORS)
         .with("mentioned", "mentions", "mentions", "id")
         .with_query("mutuals", "id", "follows", &mutuals)
         .with("earlier", "edits", "status_edits", "id")
@@ -67,6 +69,7 @@ pub(super) fn tables() -> Vec<Table> {
     );
     let of_taken_post = format!("t.status_id IN (SELECT id FROM statuses t WHERE {})", is_taken());
     let scheduled = Table::new("scheduled posts", "scheduled_statuses", scheduled)
+        .with_query("author", "account_id", "accounts", AUTHORS)
         .with("media", "attachments", "media_attachments", "id")
         .with("app", "application_id", "applications", "id");
     vec![
@@ -106,7 +109,7 @@ fn version(row: &Row, post: &Row, media: Vec<Media>) -> Result<Version, Fault> {
         text,
         is_markdown,
         warning,
-        is_sensitive: row.flag("sensitive"),
+        is_sensitive: row.flag("sensitive") || records::has_sensitized_author(post),
         language: row.text("language"),
         media,
     })
@@ -217,7 +220,7 @@ fn scheduled(row: &Row) -> Converted {
         text: row.string("text"),
         is_markdown: is_markdown(row)?,
         warning: row.string("spoiler_text"),
-        is_sensitive: row.flag("sensitive"),
+        is_sensitive: row.flag("sensitive") || records::has_sensitized_author(row),
         language: row.text("language"),
         media: attachments(row)?,
     };

@@ -6,6 +6,7 @@ use super::config::Config;
 use super::{accounts, personal, posts, staff};
 use crate::items::Site;
 use crate::source::database::{Database, Reading};
+use crate::source::names;
 use crate::source::schema::{Schema, stop};
 use crate::source::table::Source;
 use crate::{keys, records};
@@ -28,6 +29,7 @@ pub async fn open(database: &Path, config: Option<&Path>, reading: Reading) -> R
     }
     schema.check(include_str!("columns.txt"))?;
 
+    names::check(&database).await?;
     let site = site(&database, &config).await?;
     let tables =
         [accounts::tables(&site.actor.id), posts::tables(), personal::tables(), staff::tables(&site, &config)?];
@@ -64,8 +66,10 @@ async fn site(database: &Database, config: &Config) -> Result<Site, Error> {
     let push_key = database.rows("SELECT * FROM vapid_key_pairs").await?.pop();
     let push_key = push_key.map(|pair| [pair.string("private"), pair.string("public")]);
     let mut records = vec![records::approval()];
-    if !config.is_on("instance-expose-public-timeline") {
+    if !config.is_on("instance-expose-public-timeline")? {
         records.extend(records::hidden_timelines());
     }
-    Ok(Site { url: url.to_owned(), handle_domain, actor, key, push_key, settings, records })
+    let assumed = "without --config, it is taken to have had GoToSocial's defaults, also for the domain of its handles";
+    let narrowings = Vec::from_iter((!config.is_given()).then(|| assumed.to_owned()));
+    Ok(Site { url: url.to_owned(), handle_domain, actor, key, push_key, settings, records, narrowings })
 }

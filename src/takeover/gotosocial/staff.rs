@@ -89,6 +89,6 @@ fn sanctions(row: &Row) -> Converted {
         (Collection::Silence, row.has("silenced_at")),
     ];
     let imposed = sanctions.into_iter().filter(|(_, is_on)| *is_on);
-    let narrowed = records::narrowed([(row.has("sensitized_at"), "its posts are no longer marked as sensitive")]);
+    let narrowed = records::narrowed([(row.has("sensitized_at"), "its new posts are no longer marked as sensitive")]);
     Ok(imposed.map(|(collection, _)| Act::of_staff(collection, account()).into()).chain(narrowed).collect())
 }

@@ -59,17 +59,23 @@ fn is_taken(schema: &Schema) -> String {
     )
 }
 
-pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Table> {
+/// The query for the authors of some rows.
+fn authors(schema: &Schema) -> String {
     let scheme = if schema.has_column("accounts", "id_scheme") { ", id_scheme" } else { "" };
-    let accounts = &format!("SELECT id AS link, id, username, domain{scheme} FROM accounts WHERE id IN ({{ids}})");
+    format!("SELECT id AS link, id, username, domain, sensitized_at{scheme} FROM accounts WHERE id IN ({{ids}})")
+}
+
+/// The posts that meet a condition.
+fn posts(what: &'static str, condition: &str, environment: &Rc<Environment>, schema: &Schema) -> Table {
+    let accounts = &authors(schema);
     let hashtags = "SELECT s.status_id AS link, t.name FROM statuses_tags s JOIN tags t ON t.id = s.tag_id
                     WHERE s.status_id IN ({ids}) ORDER BY t.name";
     let emoji =
         media::emoji_query("statuses t JOIN accounts a ON a.id = t.account_id", "concat(t.text, t.spoiler_text)");
-    let [for_posts, for_boosts, for_likes] = [(); 3].map(|()| Rc::clone(environment));
+    let environment = Rc::clone(environment);
 
-    let posts = Table::new("posts", "statuses", move |row| post(&for_posts, row))
-        .only(&is_taken(schema))
+    Table::new(what, "statuses", move |row| post(&environment, row))
+        .only(condition)
         .with_query("author", "account_id", "accounts", accounts)
         .with("mentions", "id", "mentions", "status_id")
         .with("edits", "id", "status_edits", "status_id")
@@ -81,7 +87,25 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
         .with_query("parent", "in_reply_to_id", "statuses", "SELECT id AS link, uri FROM statuses WHERE id IN ({ids})")
         .with_query("hashtags", "id", "statuses_tags", hashtags)
         .with_query("emoji", "id", "custom_emojis", &emoji)
-        .with("app", "application_id", "oauth_applications", "id");
+        .with("app", "application_id", "oauth_applications", "id")
+}
+
+/// The deleted posts that Mastodon keeps for open reports, and their deletions. The reports must be written between the two,
+/// because the cluster copies a post when it is reported. Nobody can read the site during the last pass.
+pub(super) fn evidence(environment: &Rc<Environment>, schema: &Schema) -> [Table; 2] {
+    let condition = "t.deleted_at IS NOT NULL AND t.reblog_of_id IS NULL
+                     AND t.id IN (SELECT unnest(status_ids) FROM reports WHERE action_taken_at IS NULL)";
+    let deletion = |row: &Row| Ok(vec![Item::Deletion { by: row.required("account_id")?, post: row.required("id")? }]);
+    [
+        posts("reported posts that are deleted", condition, environment, schema),
+        Table::new("their deletions", "statuses", deletion).only(condition),
+    ]
+    .map(|table| table.written(Turn::InLastPass))
+}
+
+pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Table> {
+    let accounts = &authors(schema);
+    let [for_boosts, for_likes] = [(); 2].map(|()| Rc::clone(environment));
     let of_member = format!("(SELECT id FROM statuses WHERE account_id IN {LOCAL})");
     let boosts = format!(
         "t.deleted_at IS NULL AND t.reblog_of_id IS NOT NULL
@@ -92,7 +116,7 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
     let votes = "SELECT min(id) AS id, account_id, poll_id, min(created_at) AS created_at, array_agg(choice ORDER BY choice) AS choices
                  FROM poll_votes GROUP BY account_id, poll_id ORDER BY 1";
     vec![
-        posts,
+        posts("posts", &is_taken(schema), environment, schema),
         Table::new("boosts", "statuses", move |row| boost(&for_boosts, row)).only(&boosts).with_query(
             "author",
             "account_id",
@@ -141,7 +165,7 @@ fn version(row: &Row, post: &Row) -> Result<Version, Fault> {
         text: row.string("text"),
         is_markdown: None,
         warning: row.string("spoiler_text"),
-        is_sensitive: row.flag("sensitive"),
+        is_sensitive: row.flag("sensitive") || records::has_sensitized_author(post),
         language: post.text("language"),
         media: attachments(post, row, "ordered_media_attachment_ids")?,
     })
@@ -239,7 +263,7 @@ fn scheduled(row: &Row) -> Converted {
         text: params.string("text"),
         is_markdown: None,
         warning: params.string("spoiler_text"),
-        is_sensitive: params.flag("sensitive"),
+        is_sensitive: params.flag("sensitive") || records::has_sensitized_author(row),
         language: params.text("language"),
         media: attachments(row, &params, "media_ids")?,
     };

@@ -10,6 +10,7 @@ use super::{accounts, logins, personal, posts, staff};
 use crate::items::Site;
 use crate::records;
 use crate::source::database::{Database, Reading};
+use crate::source::names;
 use crate::source::row::Row;
 use crate::source::schema::{Schema, stop};
 use crate::source::table::Source;
@@ -17,6 +18,11 @@ use gaggle_ops::error::Error;
 
 /// The newest migrations of 4.3.0, and of the newest schema that is known.
 const MIGRATIONS: RangeInclusive<u64> = 20_241_007_071_624..=20_260_812_154_114;
+
+/// The variables that let nobody sign up if they are `true`, and those that restrict the e-mail addresses.
+const CLOSING: [&str; 2] = ["SINGLE_USER_MODE", "OMNIAUTH_ONLY"];
+const RESTRICTING: [&str; 4] =
+    ["EMAIL_DOMAIN_ALLOWLIST", "EMAIL_DOMAIN_WHITELIST", "EMAIL_DOMAIN_DENYLIST", "EMAIL_DOMAIN_BLACKLIST"];
 
 /// The settings for who may read each timeline.
 const FEEDS: [&str; 4] =
@@ -30,6 +36,7 @@ pub async fn open(address: &str, environment: &Path, reading: Reading) -> Result
     check_version(&database, &schema).await?;
     schema.check(include_str!("columns.txt"))?;
     check_secrets(&database, &environment).await?;
+    names::check(&database).await?;
 
     let rows = database.rows("SELECT * FROM settings").await?;
     let settings = BTreeMap::from_iter(rows.iter().map(|row| (row.string("var"), staff::setting(row))));
@@ -42,7 +49,7 @@ pub async fn open(address: &str, environment: &Path, reading: Reading) -> Result
         logins::tables(),
         posts::tables(&environment, &schema),
         personal::tables(),
-        staff::tables(&environment),
+        staff::tables(&environment, &schema),
         personal::markers(),
     ];
     let tables = tables.into_iter().flatten().collect();
@@ -103,6 +110,7 @@ async fn site(
         "none" | "" => ("invite", false),
         other => return Err(stop(format!("the registrations_mode {other:?}"))),
     };
+    let (registration, narrowings) = restricted(registration, environment, &stored);
     let is_allow_list = environment.is_allow_list();
     let signs = environment.get("AUTHORIZED_FETCH").unwrap_or(stored("authorized_fetch")) == "true";
     let is_private = environment.is_on("DISALLOW_UNAUTHENTICATED_API_ACCESS");
@@ -125,5 +133,21 @@ async fn site(
     if stored("timeline_preview") == "false" || FEEDS.iter().any(|name| !matches!(stored(name), "" | "public")) {
         records.extend(records::hidden_timelines());
     }
-    Ok(Site { url: environment.url.clone(), handle_domain, actor, key, push_key, settings, records })
+    Ok(Site { url: environment.url.clone(), handle_domain, actor, key, push_key, settings, records, narrowings })
+}
+
+/// The registration that admits nobody whom the server has turned away, and why it is narrower than its mode.
+fn restricted<'a>(
+    mode: &'static str,
+    environment: &Environment,
+    stored: &dyn Fn(&str) -> &'a str,
+) -> (&'static str, Vec<String>) {
+    if let Some(name) = CLOSING.into_iter().find(|name| environment.is_on(name)) {
+        return ("closed", vec![format!("{name} is on, so registration is closed")]);
+    }
+    let variables = RESTRICTING.into_iter().filter(|name| environment.get(name).is_some());
+    let settings = ["min_age", "captcha_enabled"].into_iter().filter(|name| !matches!(stored(name), "" | "false"));
+    let reason = |name| format!("Gaggle has nothing like {name}, so a sign-up now needs an invite");
+    let reasons = Vec::from_iter(variables.chain(settings).filter(|_| mode == "open").map(reason));
+    (if reasons.is_empty() { mode } else { "invite" }, reasons)
 }

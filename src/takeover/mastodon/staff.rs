@@ -1,15 +1,18 @@
 //! Converts what the staff have decided and written.
 
+use std::rc::Rc;
+
 use yaml_rust2::{Yaml, YamlLoader};
 
 use super::environment::{Environment, SERVER_ACCOUNT};
-use super::media;
+use super::{media, posts};
 use crate::items::{Act, Item, Media, Report, Target};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
+use crate::source::schema::Schema;
 use crate::source::table::{Table, Turn};
-use gaggle_base::convert;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{convert, limits};
 use gaggle_client::read_code;
 use gaggle_client::v2::access::InviteTerms;
 use gaggle_client::v2::admin_model::{Announcement, Category, Classification, Text};
@@ -26,11 +29,12 @@ const TEXTS: [(&str, &str); 5] = [
     ("site_terms", "privacy_policy"),
     ("site_contact_email", "contact_email"),
 ];
-/// Every invite in Gaggle has an end and a number of uses. One that had none ends at the start of 2100.
+/// Every invite in Gaggle has an end and a number of uses. The cluster shortens this end to the longest that it allows.
 const NEVER: Wall = Wall(4_102_444_800_000_000);
 const MANY_USES: u32 = 10_000;
 
-pub(super) fn tables(environment: &Environment) -> Vec<Table> {
+pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Table> {
+    let [reported, deletions] = posts::evidence(environment, schema);
     let names = Vec::from_iter(TEXTS.iter().map(|(name, _)| format!("'{name}'"))).join(", ");
     let contact = "SELECT s.id, a.id AS account_id FROM settings s JOIN accounts a ON a.domain IS NULL
                    AND lower(a.username) = lower(substring(s.value FROM '^--- [\"'']?@?([A-Za-z0-9_]+)'))
@@ -55,8 +59,15 @@ pub(super) fn tables(environment: &Environment) -> Vec<Table> {
             "SELECT * FROM terms_of_services WHERE published_at IS NOT NULL ORDER BY published_at DESC LIMIT 1",
         ),
         Table::new("announcements", "announcements", announcement).only("t.published"),
-        Table::new("invites", "invites", invite),
+        Table::new("invites", "invites", invite).with("user", "user_id", "users", "id").with(
+            "creator",
+            "user.account_id",
+            "accounts",
+            "id",
+        ),
+        reported,
         Table::new("open reports", "reports", report).written(Turn::InLastPass).only("t.action_taken_at IS NULL"),
+        deletions,
         Table::new("domain rules", "domain_blocks", domain_block),
         Table::new("domain rules", "domain_allows", |row| records::domain_rule(row, Severity::Allow)).only(&allowed),
         Table::new("address blocks", "ip_blocks", ip_block),
@@ -133,7 +144,18 @@ fn announcement(row: &Row) -> Converted {
     Ok([act.at(Some(published)).into()].into_iter().chain(narrowed).collect())
 }
 
+/// Whether the creator of an invite can use the site. Mastodon honours it only then.
+fn has_active_creator(invite: &Row) -> bool {
+    let Some((user, account)) = invite.first("user").zip(invite.first("creator")) else { return false };
+    let is_gone =
+        ["suspended_at", "requested_deletion_at", "moved_to_account_id"].iter().any(|column| account.has(column));
+    user.has("confirmed_at") && user.flag("approved") && !user.flag("disabled") && !is_gone && !account.flag("memorial")
+}
+
 fn invite(row: &Row) -> Converted {
+    if !has_active_creator(row) {
+        return Fault::omitted("its creator can no longer use the site");
+    }
     let code = read_code(&row.required("code")?).or_else(|_| Fault::omitted("its code is damaged"))?;
     let used: u32 = row.number("uses").unwrap_or(0);
     let max_uses = row.number::<u32>("max_uses").map_or(MANY_USES, |max| max.saturating_sub(used));
@@ -141,15 +163,21 @@ fn invite(row: &Row) -> Converted {
         return Fault::omitted("it is used up");
     }
 
-    let until =
-        row.date("expires_at").unwrap_or(NEVER).0.to_string().parse().or_else(|_| Fault::omitted("it has no end"))?;
+    // An invite lasts for a limited time from its write, so a longer one is dated at the takeover.
+    let end = row.date("expires_at").unwrap_or(NEVER);
+    let longest = limits::INVITE_DAYS_MAX * 86_400_000_000;
+    let written = row.created().filter(|created| end.0.saturating_sub(created.0) <= longest);
+    let until = end.0.to_string().parse().or_else(|_| Fault::omitted("it has no end"))?;
     let record = |collection, value| Act::of_staff(collection, Target::Id(invite_key(code.as_str()))).with(value);
     let terms = InviteTerms { max_uses, note: convert::plain(&row.string("comment")) };
     let mut items = vec![
         record(Collection::InviteTerms, Value::of(&terms)).at(row.created()).into(),
-        record(Collection::Invite, Value::Text(until)).at(row.created()).into(),
+        record(Collection::Invite, Value::Text(until)).at(written).into(),
     ];
-    items.extend(records::narrowed([(row.flag("autofollow"), "those who use it no longer follow its creator")]));
+    items.extend(records::narrowed([
+        (row.flag("autofollow"), "those who use it no longer follow its creator"),
+        (written.is_none(), "it ends within a year"),
+    ]));
     Ok(items)
 }
 

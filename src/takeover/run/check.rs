@@ -99,7 +99,7 @@ pub fn check<'a>(
         let mut planner = Planner::new(source, reporter, writer, Report::create(exceptions)?);
         let mut estimator = Estimator { media, check: MediaCheck::default(), estimate: Estimate::default() };
         planner.tables(&mut estimator, |_| true).await?;
-        planner.untaken_tables().await?;
+        planner.report_rest().await?;
         estimator.check.finish()?;
         Ok(Estimate { tallies: planner.report.finish()?, settings: source.site.settings.clone(), ..estimator.estimate })
     };

@@ -1,6 +1,6 @@
 //! Makes the cluster hold exactly the writes that a pass has planned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::stream::{self, FuturesOrdered, StreamExt as _};
 
@@ -39,6 +39,8 @@ pub(super) struct Delivery<'a> {
     pub(super) journal: Journal,
     pub(super) queue: Queue,
     pub(super) changes: Changes,
+    /// The paths of the files that cannot be read, unless an earlier pass has listed them.
+    pub(super) missing: BTreeSet<String>,
 }
 
 impl Outlet for Delivery<'_> {
@@ -69,6 +71,8 @@ impl Outlet for Delivery<'_> {
             if let Ok(copy) = &copy {
                 self.journal.add_file(&path, copy)?;
                 self.changes.files += 1;
+            } else if !self.journal.was_missing(&path)? {
+                self.missing.insert(path.clone());
             }
             found.insert(path, copy);
         }

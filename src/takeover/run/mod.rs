@@ -17,6 +17,7 @@ mod planning;
 mod survey;
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 pub use self::check::{Estimate, check};
@@ -71,6 +72,8 @@ pub struct Summary {
 /// What a pass needs.
 pub struct Takeover<'a> {
     pub pass: Pass,
+    /// Whether the last pass may finish without files that no earlier pass has missed.
+    pub accepts_missing_files: bool,
     pub source: &'a Source,
     pub media: &'a Media,
     pub topology: &'a TopologyFile,
@@ -112,7 +115,15 @@ impl Takeover<'_> {
         let takeover = begin::start(client, topology, &source.site, earlier, &mut journal).await?;
         let count = u32::try_from(topology.topology.hosts.len()).unwrap_or(u32::MAX);
         let cluster = Cluster { client, hosts: count, pass: takeover.pass, acknowledged: &RefCell::default() };
-        let delivery = Delivery { cluster, media, hosts, journal, queue: Queue::new()?, changes: Changes::default() };
+        let delivery = Delivery {
+            cluster,
+            media,
+            hosts,
+            journal,
+            queue: Queue::new()?,
+            changes: Changes::default(),
+            missing: BTreeSet::new(),
+        };
         let planner = Planner::new(source, reporter, begin::writer(&source.site, takeover.began), report);
 
         let summary = self.pass(planner, delivery, takeover).await;
@@ -136,6 +147,7 @@ impl Takeover<'_> {
         };
         let of_site = delivery.compare(begin::site_plan(site, &mut planner.writer, takeover.began)?)?;
         planner.tables(&mut delivery, is_first).await?;
+        self.check_missing_files(&delivery.missing)?;
         self.reporter.progress("erasing what has changed or vanished");
         delivery.erase_stale(Round::First).await?;
         if let Err(reason) = delivery.send(of_site, Round::First).await? {
@@ -146,19 +158,32 @@ impl Takeover<'_> {
         planner.tables(&mut delivery, |table| table.turn == Turn::AfterPosts).await?;
         delivery.erase_stale(Round::AfterPosts).await?;
         self.send_queue(&mut delivery, &mut planner.report, Round::AfterPosts).await?;
-        planner.untaken_tables().await?;
+        planner.report_rest().await?;
         let tallies = planner.report.finish()?;
 
         let changes = delivery.changes;
         let mut links = Vec::new();
         match self.pass {
-            Pass::Ahead => links = begin::open_to_staff(&mut delivery, site, takeover, &planner.writer).await?,
+            Pass::Ahead => {
+                delivery.missing.iter().try_for_each(|path| delivery.journal.add_missing(path))?;
+                links = begin::open_to_staff(&mut delivery, site, takeover, &planner.writer).await?;
+            }
             Pass::Last => {
                 begin::finish(&delivery.cluster, self.topology, site, takeover).await?;
                 delivery.journal.remove();
             }
         }
         Ok(Summary { tallies, settings: site.settings.clone(), changes, links })
+    }
+
+    /// Stops the last pass before it gives files up of which the admin has not heard. No later pass could bring them.
+    fn check_missing_files(&self, missing: &BTreeSet<String>) -> Result<(), Error> {
+        let is_final = self.pass == Pass::Last && !self.accepts_missing_files;
+        let Some(example) = missing.first().filter(|_| is_final) else { return Ok(()) };
+        let count = missing.len();
+        let problem = format!("the takeover has not finished: --media lacks {count} of the files, such as {example}");
+        Err(Error::invalid(problem)
+            .hint("copy the media again and repeat this, or give these files up with --accept-missing-files"))
     }
 
     /// Sends the queued plans, and reports on each.

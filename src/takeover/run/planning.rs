@@ -177,8 +177,11 @@ impl<'a> Planner<'a> {
         Ok(waiting)
     }
 
-    /// Reports the tables of which no row is taken.
-    pub(super) async fn untaken_tables(&mut self) -> Result<(), Error> {
+    /// Reports the settings that are narrowed, and the tables of which no row is taken.
+    pub(super) async fn report_rest(&mut self) -> Result<(), Error> {
+        if !self.source.site.narrowings.is_empty() {
+            self.report.taken("configuration", "the configuration", &self.source.site.narrowings)?;
+        }
         for name in &self.source.schema.untaken {
             let sql = format!("SELECT count(*) AS count FROM \"{}\"", name.replace('"', "\"\""));
             let count = self.source.database.rows(&sql).await?.pop().and_then(|row| row.number("count"));

@@ -1,6 +1,7 @@
 //! A former server's database, read as pages of rows.
 
 pub(crate) mod database;
+pub(crate) mod names;
 pub(crate) mod row;
 pub(crate) mod schema;
 pub(crate) mod table;

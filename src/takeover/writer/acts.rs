@@ -53,6 +53,25 @@ impl Writer {
         Ok(())
     }
 
+    /// Counts an account's follow, block or mute. The cluster would reject one beyond its limit, which a check must list too.
+    pub(super) fn count(&mut self, by: Option<&str>, collection: Collection) -> Result<(), Skip> {
+        let limits = [
+            (Collection::Follow, "follows", limits::FOLLOWS_MAX),
+            (Collection::Block, "blocks", limits::SUBJECTS_MAX),
+            (Collection::Mute, "mutes", limits::SUBJECTS_MAX),
+        ];
+        let limit = limits.into_iter().find(|(limited, ..)| *limited == collection);
+        let Some((by, (_, what, max))) = by.zip(limit) else { return Ok(()) };
+        let user = self.account(by)?.user;
+        let count = self.counts.entry((user, collection)).or_default();
+        *count += 1;
+        if *count > max {
+            Err(Skip::Omitted(format!("the account {by} has {max} older {what}, which is the limit")))
+        } else {
+            Ok(())
+        }
+    }
+
     pub(super) fn follow(&self, plan: &mut Plan, follow: &Follow) -> Result<(), Skip> {
         let by = self.account(&follow.by)?;
         let of = self.account(&follow.of)?;

@@ -4,6 +4,7 @@ use super::plan::Plan;
 use super::state::{Skip, Writer};
 use crate::items::Item;
 use gaggle_base::time::Hlc;
+use gaggle_client::v2::Collection;
 use gaggle_client::v2::former::Alias;
 use gaggle_web::ids;
 
@@ -26,9 +27,14 @@ impl Writer {
             Item::Remote { id, handle, document } => self.remote_account(plan, id, handle, document)?,
             Item::Act(act) => {
                 self.act(plan, act, act.value.clone())?;
+                self.count(act.by.as_deref(), act.collection)?;
                 self.note_staff(act);
             }
-            Item::Follow(follow) => self.follow(plan, follow)?,
+            Item::Follow(follow) => {
+                self.follow(plan, follow)?;
+                self.count(Some(&follow.by), Collection::Follow)?;
+            }
+            Item::Deletion { by, post } => self.deletion(plan, by, post)?,
             Item::Post(post) => self.new_post(plan, post)?,
             Item::Scheduled(post) => self.scheduled_post(plan, post)?,
             Item::Boost(act, visibility) => self.boost(plan, act, *visibility)?,

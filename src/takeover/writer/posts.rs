@@ -232,6 +232,12 @@ impl Writer {
         Ok(())
     }
 
+    pub(super) fn deletion(&self, plan: &mut Plan, by: &str, post: &str) -> Result<(), Skip> {
+        let (post, _) = self.post(post)?;
+        plan.push(Some(self.account(by)?.key), plan.id("deletion"), Operation::delete(post), None);
+        Ok(())
+    }
+
     /// Keeps the URI of the approval of a quote.
     fn stamp(&self, plan: &mut Plan, quote: &PostId, approver: UserId, uri: &str) {
         if let Some((key, _)) = self.actors.get(&approver) {

@@ -8,7 +8,7 @@ use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::former::former_post;
 use gaggle_client::v2::remote::RemoteActor;
-use gaggle_client::v2::{ConversationId, FileRef, PostId, Visibility, key_of, tagged};
+use gaggle_client::v2::{Collection, ConversationId, FileRef, PostId, Visibility, key_of, tagged};
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_web::push::Keys;
 
@@ -112,6 +112,8 @@ pub(crate) struct Writer {
     /// The first key and the name of each local account.
     pub(super) members: BTreeMap<UserId, (PublicKey, String)>,
     pub(super) staff: BTreeSet<UserId>,
+    /// How many follows, blocks and mutes each account has.
+    pub(super) counts: BTreeMap<(UserId, Collection), usize>,
     /// The accounts that were taken, by their numbers.
     users: Vec<UserId>,
     /// The remote accounts, without their keys and profiles. Encoded, they take a third of the memory.

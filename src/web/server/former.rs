@@ -13,12 +13,14 @@ use tokio::sync::watch;
 use crate::token::Token;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
-use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::former::{Alias, FormerAccount, FormerKey, Takeover};
 use gaggle_client::v2::{Client, if_upgraded, reads};
+use gaggle_client::{Alarm, ClientError, LocalStatus};
 use gaggle_federation::signature::SigningKey;
 
+/// The code of the alarm that lasts until the last pass.
+const UNFINISHED: &str = "takeover_unfinished";
 /// The pause between attempts at the first read.
 const LOAD_PAUSE: Duration = Duration::from_millis(200);
 /// The most aliases and keys in the caches. At its limit, a cache is cleared.
@@ -115,6 +117,9 @@ impl Former {
                 State::Finished(Arc::new(Finished { base: site.url.clone(), takeover, users }))
             }
         };
+        let next_step = "stop the former server, and run `gaggle takeover` with --finish";
+        let alarm = || Alarm::new(UNFINISHED, "a takeover has not finished, so the site is closed", next_step);
+        LocalStatus::get().set_alarms(UNFINISHED, Vec::from_iter(matches!(state, State::Unfinished(_)).then(alarm)));
         self.advance(state);
         Ok(())
     }

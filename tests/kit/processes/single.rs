@@ -51,7 +51,7 @@ impl Single {
         self.ports.wait_until_free();
     }
 
-    /// Starts it, and waits until it is healthy.
+    /// Starts it, and waits until it is healthy, or only waits for the last pass of a takeover.
     pub async fn start(&mut self) {
         self.start_with(&[]).await;
     }
@@ -64,7 +64,8 @@ impl Single {
         self.up = Some(up);
         eventually("a healthy cluster", async || {
             let status = self.gaggle(&["status"], b"").await;
-            if status.status == Some(0) { Ok(()) } else { Err(status) }
+            let is_ready = status.status == Some(0) || status.out.contains("a takeover has not finished");
+            if is_ready { Ok(()) } else { Err(status) }
         })
         .await;
     }

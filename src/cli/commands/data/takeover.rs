@@ -18,7 +18,7 @@ use gaggle_takeover::{
 /// Move a Mastodon or GoToSocial server into this new cluster, under the same domain
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Stop the server first, except for --check and --ahead. Its data is only read, and nothing is sent. An interrupted takeover can be run again.\n\nExamples:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production"
+    after_help = "Stop the server before --finish. Its data is only read, and nothing is sent. An interrupted takeover can be run again.\n\nExamples:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml --check\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production --check"
 )]
 pub(crate) struct Takeover {
     #[command(subcommand)]
@@ -29,7 +29,7 @@ pub(crate) struct Takeover {
 enum Server {
     /// Take over a GoToSocial
     #[command(
-        after_help = "Example:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml"
+        after_help = "Example:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml --check"
     )]
     Gotosocial {
         /// Its SQLite database
@@ -43,7 +43,7 @@ enum Server {
     },
     /// Take over a Mastodon
     #[command(
-        after_help = "Example:\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production"
+        after_help = "Example:\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production --check"
     )]
     Mastodon {
         /// The address of its PostgreSQL database; PGPASSWORD or ~/.pgpass can hold the password
@@ -67,6 +67,9 @@ struct Options {
     s3_credentials: Option<PathBuf>,
     #[command(flatten)]
     mode: Mode,
+    /// Finish although media files are missing that no earlier pass has listed
+    #[arg(long, requires = "finish")]
+    accept_missing_files: bool,
     /// Where passes remember what they have sent; the last one deletes it
     #[arg(long, value_name = "FILE", default_value = "takeover-journal.sqlite")]
     journal: PathBuf,
@@ -76,7 +79,7 @@ struct Options {
 }
 
 #[derive(Debug, Args)]
-#[group(multiple = false)]
+#[group(required = true, multiple = false)]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 struct Mode {
     /// Only report what would be taken and the disk space that it needs; this needs no cluster
@@ -85,6 +88,9 @@ struct Mode {
     /// Copy while the server still runs; a later run sends only the differences
     #[arg(long)]
     ahead: bool,
+    /// Run the last pass, after the server has stopped, and open the site; this cannot be repeated
+    #[arg(long)]
+    finish: bool,
 }
 
 impl Options {
@@ -119,6 +125,7 @@ impl CliCommand for Takeover {
     fn run(self, context: &Context) -> Result<(), Failure> {
         let (Server::Gotosocial { options, .. } | Server::Mastodon { options, .. }) = &self.server;
         let Options { mode, journal, exceptions, .. } = options;
+        let accepts_missing_files = options.accept_missing_files;
         let media = &options.media()?;
         let output = context.output;
         if mode.check {
@@ -134,8 +141,17 @@ impl CliCommand for Takeover {
             let source = &self.server.open(reading, output).await?;
             let client = session.client();
             let reporter = &output;
-            let takeover =
-                gaggle_takeover::Takeover { pass, source, media, topology, client, journal, exceptions, reporter };
+            let takeover = gaggle_takeover::Takeover {
+                pass,
+                accepts_missing_files,
+                source,
+                media,
+                topology,
+                client,
+                journal,
+                exceptions,
+                reporter,
+            };
             match takeover.run().await? {
                 Outcome::Passed(summary) => print_summary(output, pass, &summary, exceptions),
                 Outcome::FinishedEarlier => {
@@ -183,7 +199,7 @@ fn print_summary(output: Output, pass: Pass, summary: &Summary, exceptions: &Pat
         lines.push("the takeover has finished, and the cluster serves the site".to_owned());
     } else {
         lines.extend(links.iter().map(|(name, link)| format!("{name} can read the copy until the next pass: {link}")));
-        lines.push("the site stays closed until you stop the server, and run this without --ahead".to_owned());
+        lines.push("the site stays closed until you stop the server, and run this with --finish".to_owned());
         value["links"] = Value::from_iter(links.iter().cloned());
     }
 

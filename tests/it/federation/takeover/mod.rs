@@ -3,6 +3,7 @@
 mod gotosocial;
 mod mastodon;
 mod passes;
+mod restrictions;
 mod story;
 
 use data_encoding::BASE64;
@@ -18,6 +19,9 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::{Ended, binary};
 use gaggle_testkit::processes::{App, Postgres, skip};
 use story::*;
+
+/// The options of a last pass. Each source lacks one file.
+const FINISH: [&str; 2] = ["--finish", "--accept-missing-files"];
 
 impl Scene {
     async fn start() -> Self {
@@ -36,7 +40,7 @@ impl Scene {
     }
 
     async fn take_over(&self, known: &Known) -> Ended {
-        self.take_over_with(known, &[]).await
+        self.take_over_with(known, &FINISH).await
     }
 
     async fn take_over_with(&self, known: &Known, options: &[&str]) -> Ended {
@@ -210,7 +214,7 @@ async fn a_gotosocial_moves_in_although_the_first_run_is_killed() {
 
     // A host that has no data yet must not log an app out.
     assert_eq!(block_in_place(|| scene.app("ann").ask("GET", "/api/v1/bookmarks", "").0), 503);
-    let mut first = scene.command(&known).spawn().unwrap();
+    let mut first = scene.command(&known).args(FINISH).spawn().unwrap();
     block_in_place(|| until(503, || scene.status()));
     first.kill().await.unwrap();
     let newcomer = scene.site.gaggle(&["login", "ann"], b"").await;

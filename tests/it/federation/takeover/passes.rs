@@ -12,7 +12,7 @@ use tokio::task::block_in_place;
 use super::super::{FEDERATING, fetch_status};
 use super::gotosocial::{self, id};
 use super::story::*;
-use super::until;
+use super::{FINISH, until};
 use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::garage::Garage;
@@ -229,7 +229,7 @@ async fn check_seed(seed: u64) {
         }
     }
     source.change(15);
-    interrupt(&scene, &known, &[], source.part_of(duration)).await;
+    interrupt(&scene, &known, &FINISH, source.part_of(duration)).await;
     let of_passes = scene.take_over(&known).await.json();
     let after_passes = block_in_place(|| responses(&scene, &known));
 
@@ -279,7 +279,7 @@ async fn a_repeat_removes_the_journal_that_a_killed_last_pass_has_left() {
     assert_eq!(scene.take_over(&known).await.json()["written"], false);
     assert!(!journal.exists());
     // A journal that names another pass may be another cluster's.
-    scene.take_over_with(&known, &["--journal", foreign.to_str().unwrap()]).await.json();
+    scene.take_over_with(&known, &["--finish", "--journal", foreign.to_str().unwrap()]).await.json();
     assert!(foreign.exists());
 }
 
@@ -305,10 +305,10 @@ async fn only_the_staff_read_a_copy_and_only_until_the_next_pass() {
     });
 
     let other = scene.site.path("another-journal");
-    let ended = scene.take_over_with(&known, &["--journal", other.to_str().unwrap()]).await;
+    let ended = scene.take_over_with(&known, &["--finish", "--journal", other.to_str().unwrap()]).await;
     assert!(ended.status == Some(2) && ended.err.contains("is not its latest journal"), "{ended:?}");
     let source = scene.site.path("sqlite.db");
-    let ended = scene.take_over_with(&known, &["--journal", source.to_str().unwrap()]).await;
+    let ended = scene.take_over_with(&known, &["--finish", "--journal", source.to_str().unwrap()]).await;
     assert!(ended.status == Some(2) && ended.err.contains("is not the journal of a takeover"), "{ended:?}");
 
     // The deleted post has the only picture.
