@@ -128,3 +128,9 @@ pub const HANDLE_DOMAIN: u16 = limits::VERSION_17;
 pub const TAKEOVER: u16 = limits::VERSION_17;
 /// A restricted post can be for members only, a boost is one command, and copies of a site say which follows are requests.
 pub const ONE_AUDIENCE: u16 = limits::VERSION_18;
+/// The records of a deleted account, and text that no reader can get, are removed.
+pub const ENDED_RECORDS: u16 = limits::VERSION_18;
+/// The search index has the addresses of links that have a text.
+pub const SEARCHED_LINKS: u16 = limits::VERSION_18;
+/// A remote poll can end early, and a job can fetch a remote account again.
+pub const LATE_UPDATES: u16 = limits::VERSION_18;

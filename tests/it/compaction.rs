@@ -1,13 +1,16 @@
 //! Overwritten records and deleted text leave the store of every host, on real processes.
 
+use crate::released::{start, unpack_into};
 use gaggle_client::Identity;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 use gaggle_engine::service::rows::{Table, Walk};
 use gaggle_node::store::Store;
 use gaggle_protocol::model::users::access::Totp;
+use gaggle_testkit::http::uploads::upload;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::eventually;
-use gaggle_testkit::processes::{App, Cluster, HOSTS, Status, Ups, clock, skip, store};
+use gaggle_testkit::processes::{App, Cluster, HOSTS, Status, Ups, cli, clock, skip, store};
+use gaggle_testkit::samples::media as samples;
 use serde_json::json;
 
 const SECRET: &[u8] = b"12345678901234567890";
@@ -99,6 +102,74 @@ fn post_secrets(app: &App) -> [String; 3] {
     })
 }
 
+/// Puts the secret into records, and ends each of them in another way.
+fn end_records(ann: &App) {
+    let secret = str::from_utf8(SECRET).unwrap();
+    let send = |app: &App, method, path: &str, body| app.call(method, &format!("/api/{path}"), "", &body);
+    let joy = App::register(ann.gateways.clone(), "joy");
+    for note in [secret, "kept bio"] {
+        send(
+            ann,
+            "PATCH",
+            "v1/accounts/update_credentials",
+            json!({"note": note, "fields_attributes": [{"name": "a", "value": note}]}),
+        );
+    }
+    let list = send(ann, "POST", "v1/lists", json!({"title": secret}));
+    send(ann, "DELETE", &format!("v1/lists/{}", text(&list["id"])), json!({}));
+
+    let picture = upload(ann, &samples::jpeg((64, 48), 1, None));
+    send(ann, "PUT", &format!("v1/media/{}", text(&picture["id"])), json!({"description": secret}));
+    let message = send(
+        ann,
+        "POST",
+        "v1/statuses",
+        json!({"status": "@joy", "visibility": "direct", "media_ids": [picture["id"]]}),
+    );
+    send(ann, "DELETE", &format!("v1/statuses/{}?delete_media=true", text(&message["id"])), json!({}));
+
+    send(ann, "POST", &format!("v1/accounts/{}/note", joy.id), json!({"comment": secret}));
+    send(&joy, "POST", &format!("v1/accounts/{}/note", ann.id), json!({"comment": secret}));
+    send(&joy, "POST", &format!("v1/tags/a{secret}/follow"), json!({}));
+    send(&joy, "POST", "v1/lists", json!({"title": secret}));
+    send(
+        &joy,
+        "POST",
+        "v2/filters",
+        json!({"title": secret, "context": ["home"], "keywords_attributes": [{"keyword": secret}]}),
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime"]
+async fn what_release_17_has_kept_of_deleted_data_leaves_too() {
+    if clock::library().is_none() {
+        return skip("libfaketime is missing");
+    }
+    let mut cluster = unpack_into(Cluster::prepare(Ups::ForEachHost), "host-0217f2c2-audiences.txt");
+    let file = cluster.path("clock");
+    clock::set(&file, 0);
+    HOSTS.into_iter().for_each(|host| cluster.wrap(host, clock::wrapper(&file)));
+    start(&mut cluster).await;
+    let export = cluster.gaggle(&["export"]).await.out;
+    let of_joy = Vec::from_iter(export.lines().filter(|line| line.contains(r#""name":"joy""#)));
+    assert!(of_joy.iter().all(|line| !line.contains("join") && !line.contains("bookmark")), "{of_joy:?}");
+
+    clock::set(&file, 30 * 86_400);
+    for host in HOSTS {
+        eventually("a backup without them", async || {
+            let name = uuid::Uuid::now_v7().to_string();
+            cluster.gaggle(&["backup", "create", &name, "--host", host, "--json"]).await.json();
+            let backup = String::from_utf8_lossy(&std::fs::read(cluster.path(&name)).unwrap()).into_owned();
+            assert!(backup.contains("kept bio") && backup.contains("kept post"));
+            let texts = ["gone bio", "gone note", "gone list", "gone filter", "gone keyword"];
+            texts.into_iter().find(|text| backup.contains(text)).map_or(Ok(()), Err)
+        })
+        .await;
+    }
+    cluster.wait("converged", Status::is_converged).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs faketime"]
 async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_away() {
@@ -113,6 +184,8 @@ async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_a
     let ann = App::register(cluster.gateways().into(), "ann");
     let kept = ann.post("kept");
     let early = post_secrets(&ann);
+    tokio::task::block_in_place(|| end_records(&ann));
+    cli::run(&mut cluster.command(&["login", "joy", "--password", "--json"]), "correct horse").await.json();
     let stores = HOSTS.map(|host| store::open(&cluster, host));
     eventually("the text", async || stores.iter().all(|store| contents(store).1).then_some(()).ok_or(())).await;
     cluster.kill_host("lenss4").await;
@@ -121,6 +194,7 @@ async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_a
     for path in early.iter().chain([&late]) {
         ann.call("DELETE", path, "", &json!({}));
     }
+    cluster.gaggle(&["profile", "--delete", "joy", "--as", "joy", "--json"]).await.json();
     let has_text = |cluster: &Cluster, path: &str| contains_secret(&std::fs::read(cluster.path(path)).unwrap());
     let check = async |cluster: &Cluster, hosts: &[usize], hours: i64| {
         clock::set(&file, hours * 3_600);
@@ -144,4 +218,5 @@ async fn deleted_text_leaves_a_quiet_site_within_eight_days_although_a_host_is_a
     check(&cluster, &[2], 7 * 24 + 3).await;
     let posts = App::at(vec![cluster.gateways()[2].clone()], &ann.token).get("/api/v1/timelines/home");
     assert_eq!(json!([posts[0]["id"], posts[1]]), json!([kept["id"], null]));
+    assert_eq!(posts[0]["account"]["note"], "<p>kept bio</p>");
 }

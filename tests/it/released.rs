@@ -494,6 +494,18 @@ async fn the_posts_of_release_17_keep_their_readers() {
     assert_eq!(read(&cluster, "followers --as hal", &["name"]).await, json!([]));
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_data_folder_of_version_18_keeps_its_audiences() {
+    let mut cluster = unpack_into(Cluster::prepare(Ups::One), "host-version-18.txt");
+    start(&mut cluster).await;
+    login(&cluster, &["ann", "hal"]).await;
+    let posts = read(&cluster, "timeline --user ida --as ann", &["text", "members_only"]).await;
+    assert_eq!(posts, json!([["local only", true], ["members only", true]]));
+    let export = cluster.gaggle(&["export"]).await.out;
+    let reply = export.lines().find(|line| line.contains("a reply for followers")).unwrap();
+    assert!(reply.contains(r#""members_only":true"#), "{reply}");
+}
+
 const FEDERATING: [&str; 6] = [
     "host-4bb57866.txt",
     "host-2a59f548.txt",

@@ -100,6 +100,8 @@ const FROZEN: &[(&str, &str)] = &[
     ("site-0217f2c2.txt", "e107dd5bfe2aaf08c4bb53ce246de6902a42a905dd8bc06ebc2a9097d7df07c3"),
     ("export-6.txt", "35a05bc00d3a0ffd8ca42966fb7317724a20b36d61aa309ade5402a0770197eb"),
     ("wire-18-audiences.txt", "ba21b2bbf9066b6feff46a52c91b3772d0502765123a1fe736af6268723dcd58"),
+    ("wire-18-endings.txt", "fb388f76a5128d75f64922f771802dd1ddba765237b65d658aa4222517308282"),
+    ("host-version-18.txt", "dc58db71bf4c06b8a30d3298654eb57f93af2483970e52fef9b83ef8e117f163"),
 ];
 
 #[test]

@@ -4,6 +4,9 @@ use std::time::Duration;
 
 /// Rows that one step scans for overwritten records. All writes wait meanwhile.
 pub const COMPACTION_SCAN_ROWS: usize = 4_096;
+/// Records that one step of the purge checks for their end.
+pub const PURGE_SCAN_RECORDS: usize = 1_024;
+
 /// Writes that one cutoff removes. A longer history takes several steps.
 pub const COMPACTION_WRITES_MAX: usize = 2_048;
 /// The pause between two steps.
@@ -16,7 +19,7 @@ pub const COMPACTION_INTERVAL: Duration = Duration::from_hours(24);
 /// How many times its limit an account's collection may hold, with the removed records that await compaction. Reads scan
 /// those too. A further key is rejected.
 pub const UNCOMPACTED_KEYS_FACTOR: usize = 4;
-/// How long the log keeps the text of a deleted post. A host that is away for longer may need a snapshot.
+/// How long text stays that no reader can get. A host that is away for longer may need a snapshot.
 pub const DELETED_TEXT_KEPT: Duration = Duration::from_hours(6 * 24);
 /// Entries that one step checks for deleted text. Each may cost two lookups on disk, and all writes wait meanwhile.
 pub const PURGE_SCAN_ENTRIES: usize = 128;

@@ -42,6 +42,7 @@ use std::time::Duration;
 use self::free_space::FreeSpace;
 use self::maintenance::Maintenance;
 use crate::core::io::{Output, Outputs, WriteSequencer};
+use crate::core::replication::compaction::Pass;
 use crate::core::replication::repair::Repairs;
 use crate::core::replication::repair::fork_check::ForkChecks;
 use crate::core::replication::replica_progress::{Availability, ReplicaProgress};
@@ -301,7 +302,8 @@ impl Primary {
             return;
         }
 
-        self.maintenance.purge(now, &self.progress, &mut self.writer, out);
+        let purge = Pass::Purge(measured, agreement == Agreement::All);
+        self.maintenance.purge(now, purge, &self.progress, &mut self.writer, out);
         if agreement == Agreement::All && self.store_state.version >= capability::COMPACTION {
             self.maintenance.compact(now, measured, &self.progress, &mut self.writer, out);
         }

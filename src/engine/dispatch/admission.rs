@@ -160,7 +160,7 @@ pub(crate) fn admit(
     if !is_import {
         check_age(host, id)?;
     }
-    if let Some(id) = removed::check_id(cx, op)?.or_else(|| removed::erasable_id(cx, op).filter(|_| is_keyed)) {
+    if let Some(id) = removed::check_id(cx, op)? {
         return admit(rows, host, stamp, &OperationRequest { id, ..request.as_ref().clone() });
     }
     if needs_account(op, rules.source) {
@@ -175,7 +175,7 @@ pub(crate) fn admit(
     terms.iter().try_for_each(|terms| act_order::check(cx, terms, owner, hlc, &payload))?;
     let late = terms.and_then(|terms| act_order::place(cx, &terms, owner, next, &payload));
     check_debt(cx, caller, op)?;
-    let mut implied = implied::records(cx, host.next, op, &payload, dated.and_then(|dated| dated.is_pending));
+    let mut implied = implied::records(cx, host.next, op, &payload, dated);
     implied.extend(implied::exclusions(cx, &mut payload));
     implied.extend(terms.and_then(|terms| implied::attempt(cx, host.next, &payload, terms.attempt)));
     if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {
@@ -192,7 +192,7 @@ pub(crate) fn admit(
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 
-/// The account that a key writes for. A suspended one can only name or revoke that key.
+/// The account that a key writes for. A suspended or disabled one can only name or revoke that key.
 fn writer(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Result<UserId, Refusal> {
     let user = devices::authenticate_writer(rows, key, source);
     user.or_else(|error| standing::of_own_device(rows, key, source, op).ok_or(error))

@@ -12,26 +12,26 @@ use gaggle_protocol::model::cluster::alert::Incident;
 use gaggle_protocol::model::cluster::host::{ConfigurationPart, Grant, Member, Relocation, Removal};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::HostMember, Id, typed::<Member>(), Operators, Cluster)
+    declare(Collection::HostMember, Id, typed::<Member>(), Operators, Cluster, WithSite)
         .verb("enrol", "enrolled")
-        .flags(&[ConfiguresHosts]),
-    declare(Collection::HostGrant, Id, typed::<Grant>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts, NoText]),
+    declare(Collection::HostGrant, Id, typed::<Grant>(), Operators, Cluster, WithSite)
         .verb("issue", "issued")
-        .flags(&[ConfiguresHosts]),
-    declare(Collection::HostRemoval, Id, typed::<Removal>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts, NoText]),
+    declare(Collection::HostRemoval, Id, typed::<Removal>(), Operators, Cluster, WithSite)
         .verb("remove", "removed")
-        .flags(&[ConfiguresHosts]),
-    declare(Collection::HostConfiguration, Id, typed::<ConfigurationPart>(), Operators, Cluster)
-        .flags(&[ConfiguresHosts]),
-    declare(Collection::HostRelocation, Id, typed::<Relocation>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts, NoText]),
+    declare(Collection::HostConfiguration, Id, typed::<ConfigurationPart>(), Operators, Cluster, WithSite)
+        .flags(&[ConfiguresHosts, NoText]),
+    declare(Collection::HostRelocation, Id, typed::<Relocation>(), Operators, Cluster, WithSite)
         .verb("move", "moved")
-        .flags(&[ConfiguresHosts]),
-    declare(Collection::ClusterSetting, Id, typed::<Setting>(), Operators, Cluster)
+        .flags(&[ConfiguresHosts, NoText]),
+    declare(Collection::ClusterSetting, Id, typed::<Setting>(), Operators, Cluster, WithSite)
         .verb("set", "set")
         .flags(&[ConfiguresHosts]),
-    declare(Collection::Incident, Id, large::<Incident>(), Operators, Cluster),
-    declare(Collection::AcmeAccount, Id, typed::<acme::Account>(), Operators, Cluster),
-    declare(Collection::AcmeCertificate, Id, typed::<Certificate>(), Operators, Cluster),
-    declare(Collection::AcmeIssuer, Id, typed::<Issuer>(), Operators, Cluster),
-    declare(Collection::AcmeAttempt, Id, typed::<Attempt>(), Operators, Cluster),
+    declare(Collection::Incident, Id, large::<Incident>(), Operators, Cluster, WithSite).flags(&[NoText]),
+    declare(Collection::AcmeAccount, Id, typed::<acme::Account>(), Operators, Cluster, WithSite),
+    declare(Collection::AcmeCertificate, Id, typed::<Certificate>(), Operators, Cluster, WithSite),
+    declare(Collection::AcmeIssuer, Id, typed::<Issuer>(), Operators, Cluster, WithSite),
+    declare(Collection::AcmeAttempt, Id, typed::<Attempt>(), Operators, Cluster, WithSite).flags(&[NoText]),
 ];

@@ -401,6 +401,14 @@ impl Deliveries {
         }
     }
 
+    /// The origins of the servers that have worked before, and at which an activity now waits because of an error.
+    pub fn failing_origins(&self) -> impl Iterator<Item = &str> {
+        let is_stuck = |queue: &Queue| queue.is_held_up() && !queue.places.is_empty();
+        let failing =
+            self.servers.values().filter(move |server| LANES.iter().any(|lane| is_stuck(server.queue(*lane))));
+        failing.filter(|server| server.status.last_success.is_some()).map(|server| server.status.origin.as_str())
+    }
+
     /// Whether a server has ever taken an activity.
     pub fn has_reached(&self, id: ServerId) -> bool {
         self.servers.get(&id).is_some_and(|server| server.status.last_success.is_some())

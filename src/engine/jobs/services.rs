@@ -52,6 +52,8 @@ struct Streak {
 #[derive(Debug, Default)]
 pub struct ServiceWatch {
     worked_at: Option<Wall>,
+    /// When nothing that had failed was being tried any more.
+    idle_at: Option<Wall>,
     streak: Option<Streak>,
     /// The recipients whose last attempt has failed.
     troubled: BTreeSet<UserId>,
@@ -61,6 +63,17 @@ impl ServiceWatch {
     /// When an attempt has last succeeded.
     pub fn worked_at(&self) -> Option<Wall> {
         self.worked_at
+    }
+
+    /// That, or when nothing was left that fails, whichever is later.
+    pub fn sound_at(&self) -> Option<Wall> {
+        self.worked_at.max(self.idle_at)
+    }
+
+    /// Notes that nothing which has failed is still being tried. No success could end a fault then.
+    pub fn on_idle(&mut self, now: Wall) {
+        self.idle_at = Some(now);
+        self.streak = None;
     }
 
     /// Notes a success, which may also be that of another gateway.

@@ -3,14 +3,14 @@
 //! A cutoff is an ordinary request with a UUIDv7 id. It makes every request *void* that is in its [`Scope`] and whose
 //! id is a UUIDv7 up to its own. The highest cutoff of a scope replaces the others, so merges still commute (P5).
 //!
-//! A scope is a user's writes that overwrite one record, a set of entries, or the *forgettable* requests. Those are
-//! otherwise removed by the *trim*, the timestamp before which posts have expired (see [`request_age`]). Each scope's
+//! A scope is a user's writes of one record or of all, one request, a set of entries, or the *forgettable* requests. Those
+//! are otherwise removed by the *trim*, the timestamp before which posts have expired (see [`request_age`]). Each scope's
 //! cutoffs are stored as the writes of a synthetic user, its *owner*.
 //!
 //! Ids are compared because all entries that carry a request have the same one. Their timestamps differ, so a retry
 //! that another host accepted later could escape a cutoff by timestamp, and undo a newer write (P2).
 //!
-//! A [final](final_id) cutoff ends a record that is never written again. It also reaches the ids that have no time.
+//! A [final](final_id) cutoff ends a record or a user that is never written again. It also reaches the ids that have no time.
 //!
 //! A cutoff of [entries](super::erasure) lists them explicitly. Its id only breaks ties between equal lists.
 //!
@@ -49,7 +49,7 @@ impl Scope {
     pub(crate) fn owner(&self) -> UserId {
         let name = match self {
             Self::Entries(set) => rows::encode(&(u8::MAX, set.origin, set.block)),
-            Self::Writes(..) | Self::Forgettable => rows::encode(self),
+            Self::Writes(..) | Self::Forgettable | Self::User(_) | Self::Request(..) => rows::encode(self),
         };
         let hash = blake3::keyed_hash(b"gaggle: the owner of its cutoffs", &name);
         UserId(std::array::from_fn(|index| hash.as_bytes()[index]))
@@ -64,7 +64,7 @@ impl Scope {
 
     /// Whether its cutoff has reached an id.
     pub(crate) fn has_passed<P: Payload>(&self, rows: &dyn Rows, id: &RequestId) -> bool {
-        let is_reachable = id.uuid().is_some() || matches!(self, Self::Writes(_, subject) if P::can_end(subject));
+        let is_reachable = id.uuid().is_some() || !matches!(self, Self::Writes(_, subject) if !P::can_end(subject));
         is_reachable && self.cutoff::<P>(rows).is_some_and(|cutoff| reaches(cutoff, id))
     }
 }
@@ -88,8 +88,26 @@ pub(super) fn is_void<P: Payload>(
             set.stored::<P>(rows).iter().any(|(other, stored)| replaces(other, stored, id, &set))
         }
         Some(scope) => id.uuid().is_none_or(|id| Some(id) < scope.cutoff::<P>(rows)),
-        None => row.kind == P::OVERWRITING && Scope::Writes(user, row.subject.clone()).has_passed::<P>(rows, id),
+        None => row.kind == P::OVERWRITING && has_removed::<P>(rows, user, &row.subject, id),
     }
+}
+
+/// Whether a cutoff has reached a user's overwriting request with this subject.
+pub(crate) fn has_removed<P: Payload>(rows: &dyn Rows, user: UserId, subject: &[u8], id: &RequestId) -> bool {
+    Scope::Writes(user, subject.to_vec()).has_passed::<P>(rows, id)
+        || (P::ends_with_user(subject) && Scope::User(user).has_passed::<P>(rows, id))
+        || (P::may_have_text(subject) && Scope::Request(user, id.clone()).has_passed::<P>(rows, id))
+}
+
+/// The ids of the requests in the [scope of a user](Scope::User).
+pub(crate) fn ending_with<P: Payload>(rows: &dyn Rows, user: UserId) -> Vec<RequestId> {
+    let mut ids = Vec::new();
+    rows.ascend(P::OVERWRITING_TABLE, &user.0, &keys::end(&user.0), &mut |key, row| {
+        let cause = rows::decode_first::<Cause>(row).filter(|_| P::ends_with_user(&key[keys::USER..]));
+        ids.extend(cause.map(|cause| cause.request));
+        Walk::On
+    });
+    ids
 }
 
 /// Whether the first set supersedes the second: it is a superset, or is equal and has the higher id.
@@ -129,6 +147,15 @@ pub(super) fn voided_by<P: Payload>(rows: &dyn Rows, scope: &Scope, cutoff: &Req
                 found.push((*user, id));
             }
         }),
+        Scope::User(user) => {
+            found.extend(ending_with::<P>(rows, *user).into_iter().filter(is_reached).map(|id| (*user, id)));
+        }
+        Scope::Request(user, id) => {
+            let is_in_scope = |row: RequestRow<P>| row.kind == P::OVERWRITING && P::may_have_text(&row.subject);
+            if is_reached(id) && RequestRow::get(rows, *user, id).is_some_and(is_in_scope) {
+                found.push((*user, id.clone()));
+            }
+        }
         Scope::Forgettable => {
             let Some(trim) = last_trim_keeping(cutoff) else { return found };
             for form in RequestId::FORMS {

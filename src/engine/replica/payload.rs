@@ -66,6 +66,12 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
     /// Whether the overwriting effects with this subject can get a final cutoff.
     fn can_end(subject: &[u8]) -> bool;
 
+    /// Whether the overwriting effects with this subject are in the [scope of their user](Scope::User).
+    fn ends_with_user(subject: &[u8]) -> bool;
+
+    /// Whether an overwriting effect with this subject can be [removed on its own](Scope::Request).
+    fn may_have_text(subject: &[u8]) -> bool;
+
     /// Whether the entries of a request with this id, kind and subject can be [erased](super::erasure).
     fn is_erasable(_id: &RequestId, _kind: Self::Kind, _subject: &[u8]) -> bool {
         false
@@ -130,6 +136,10 @@ pub enum Scope {
     Forgettable,
     /// The [erasable](Payload::is_erasable) requests' entries in this set, whatever their ids.
     Entries(EntrySet),
+    /// A user's overwriting requests that [end with that user](Payload::ends_with_user).
+    User(UserId),
+    /// One overwriting request, whose id no other cutoff can reach.
+    Request(UserId, RequestId),
 }
 
 /// Some entries of one block of a log.

@@ -6,7 +6,7 @@
 use crate::replica::rows::Rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::tables::derived::{CountRule, Counted};
-use crate::social::tables::policy::{Access, Declared, Flag, KeyType, Policy, ValueType, Writers};
+use crate::social::tables::policy::{Access, Declared, Flag, Kept, KeyType, Policy, ValueType, Writers};
 use crate::social::tables::topic::Topic;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -19,8 +19,8 @@ pub(crate) mod prelude {
     pub(crate) use super::{ANY, Declaration, FEW, declare, keeps_out, marked, only_primary};
     pub(crate) use crate::social::context::{Context, bad_request};
     pub(crate) use crate::social::tables::derived::{Count, Index, Keys, LastWrite};
-    pub(crate) use crate::social::tables::policy::{Access::*, Flag::*, KeyType::*, ValueType::*, Writers::*};
-    pub(crate) use crate::social::tables::policy::{large, typed};
+    pub(crate) use crate::social::tables::policy::{Access::*, Flag::*, Kept::*, KeyType::*, ValueType::*, Writers::*};
+    pub(crate) use crate::social::tables::policy::{MODERATION, large, typed};
     pub(crate) use crate::social::tables::topic::Topic;
     pub(crate) use gaggle_base::error::Refusal;
     pub(crate) use gaggle_base::id::UserId;
@@ -57,14 +57,19 @@ pub(crate) const fn declare(
     value: ValueType,
     writers: Writers,
     access: Access,
+    kept: Kept,
 ) -> Declaration {
     assert!(
         collection.holds_media() == matches!(value, ValueType::Media),
         "clients must know the collections of media"
     );
+    assert!(
+        !matches!((writers, kept), (Writers::Operators, Kept::WithOwner) | (Writers::Owner(_), Kept::WithSite)),
+        "say whose records these are"
+    );
     Declaration {
         collection,
-        policy: Policy { key, value, writers, access, flags: &[], topics: marked },
+        policy: Policy { key, value, writers, access, kept, flags: &[], topics: marked },
         verb: ("store", "stored"),
         admission: |_, _| Ok(()),
         repeats: |_, _| None,

@@ -28,6 +28,7 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, PostId, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::requests::act::Attempt;
+use gaggle_protocol::model::requests::dated::Dated;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Scope;
 
@@ -40,13 +41,13 @@ pub(crate) struct Implied {
 }
 
 /// The records that an operation implies, if it was admitted as `payload` when the log's next entry was `next`.
-/// `is_pending` is what an import says of a follow.
+/// `dated` is what an import says of it.
 pub(crate) fn records(
     cx: Context<'_>,
     next: EntryId,
     op: &Operation,
     payload: &Payload,
-    is_pending: Option<bool>,
+    dated: Option<&Dated>,
 ) -> Vec<Implied> {
     let of_records = |records: Vec<_>| records.into_iter().map(Payload::Record).collect();
     let (owner, payloads) = match (op, payload) {
@@ -65,10 +66,12 @@ pub(crate) fn records(
             (operator_id(), of_records(evidence::capture(cx, report)))
         }
         (_, Payload::Record(record)) if let Some(follower) = graph::blocked_follower(cx, record) => {
-            (follower, of_records(vec![graph::removal(cx.user)]))
+            // A retry at another host must not end a later follow.
+            let request = graph::removal_id(cx.user, cx.id);
+            return vec![Implied { owner: follower, request, payload: Payload::Record(graph::removal(cx.user)) }];
         }
         (_, Payload::Record(record)) if record.collection == Collection::Follow && record.value == Value::On => {
-            (cx.user, of_records(Vec::from_iter(graph::screening(cx, record, is_pending))))
+            (cx.user, of_records(Vec::from_iter(graph::screening(cx, record, dated))))
         }
         (_, Payload::Record(Record { collection: Collection::Password, value, .. })) => {
             (cx.user, of_records(browsers::logouts(cx, value)))

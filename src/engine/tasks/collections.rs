@@ -4,6 +4,6 @@ use crate::social::declaration::prelude::*;
 use gaggle_protocol::model::job::{Checkpoint, Job};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Job, Id, typed::<Job>(), Operators, Cluster),
-    declare(Collection::JobCheckpoint, Id, large::<Checkpoint>(), Operators, Cluster),
+    declare(Collection::Job, Id, typed::<Job>(), Operators, Cluster, WithSite),
+    declare(Collection::JobCheckpoint, Id, large::<Checkpoint>(), Operators, Cluster, WithSite).flags(&[NoText]),
 ];

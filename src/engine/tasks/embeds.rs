@@ -23,7 +23,7 @@ use gaggle_protocol::unknown_variant;
 /// The jobs of an entry.
 ///
 /// Each vote has a job of its own, because it may arrive after the end, from the other side of a partition. The author's end
-/// starts one for each voter too, because an edit may have moved the end since.
+/// starts one for each voter too, because an edit may have moved the end since. So does the early end of a remote poll.
 pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
     let of_post = |post: &PostId, has_poll: bool, text: &str| {
         if is_remote(view, post) {
@@ -47,8 +47,9 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
         Payload::Record(Record { collection: Collection::Vote, key: RecordKey::Post(post), .. }) => {
             Vec::from_iter(end(view, entry, post, entry.user))
         }
-        Payload::Record(Record { collection: Collection::PollEnd, key: key @ RecordKey::Post(post), .. })
-            if entry.user == post.author =>
+        Payload::Record(Record { collection, key: key @ RecordKey::Post(post), .. })
+            if (*collection == Collection::PollEnd && entry.user == post.author)
+                || (*collection == Collection::RemoteTally && embeds::early_end(view.rows, post).is_some()) =>
         {
             let voters = records::owners(view.rows, &[Collection::Vote], key).into_iter();
             voters.filter_map(|voter| end(view, entry, post, voter)).collect()

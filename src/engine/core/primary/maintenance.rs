@@ -149,11 +149,12 @@ impl Maintenance {
     pub(super) fn purge(
         &mut self,
         now: Now,
+        pass: Pass,
         progress: &ReplicaProgress,
         writer: &mut WriteSequencer,
         out: &mut Outputs,
     ) {
-        self.purge.on_tick(now, Pass::Purge, progress, |step| writer.persist(Write::Compact(step), out));
+        self.purge.on_tick(now, pass, progress, |step| writer.persist(Write::Compact(step), out));
     }
 
     /// Starts the next step of compaction, if it is due. Transient records expire by `measured`.

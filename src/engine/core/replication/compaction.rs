@@ -28,8 +28,8 @@ pub(crate) enum Pass {
     /// Overwritten records, at every host, and those that have expired by this time. It may advance only while all hosts
     /// agree.
     Records(Wall),
-    /// Deleted text, from this host's log.
-    Purge,
+    /// Text that no reader can get, also if it has expired by this time. The flag says whether all hosts agree.
+    Purge(Wall, bool),
 }
 
 /// The state of a primary's passes of one kind.
@@ -61,14 +61,17 @@ impl Compaction {
             Self::Idle { since, pause } if now.wall.0.abs_diff(since.0) >= micros(*pause) => {
                 let step = match pass {
                     Pass::Records(time) => CompactionStep::first(now.wall, progress.held_by_any()).expiring_by(time),
-                    Pass::Purge => CompactionStep::first_of_purge(now.wall, progress.own().clone()),
+                    Pass::Purge(time, is_agreed) => {
+                        let step = CompactionStep::first_of_purge(now.wall, progress.own().clone()).expiring_by(time);
+                        if is_agreed { step } else { step.without_agreement() }
+                    }
                 };
-                let due = if pass == Pass::Purge { now.mono + CLOCK_WAIT } else { now.mono };
+                let due = if matches!(pass, Pass::Purge(..)) { now.mono + CLOCK_WAIT } else { now.mono };
                 *self = Self::Waiting { due, step: step.daily() };
             }
             Self::Waiting { due, step } if now.mono >= *due => {
                 let is_everywhere = progress.own().covers(&step.stable) && progress.is_held_by_all(&step.stable);
-                if pass == Pass::Purge || is_everywhere {
+                if matches!(pass, Pass::Purge(..)) || is_everywhere {
                     *self = Self::Persisting(persist(step.clone()));
                 } else if now.mono.since(*due) >= limits::COMPACTION_DELAY {
                     // Some of the entries may have been lost with a disk.

@@ -99,9 +99,11 @@ impl Host {
     /// Lets days pass, and compacts what this host holds.
     pub(crate) fn compact_after(&mut self, days: u64) {
         self.wall.0 += days * DAY;
-        let mut outcome = WriteOutcome::Compacting(CompactionStep::first(self.wall, self.store_state().vector));
-        while let WriteOutcome::Compacting(step) = outcome {
-            outcome = self.write(Write::Compact(step));
+        for first in [CompactionStep::first, CompactionStep::first_of_purge] {
+            let mut outcome = WriteOutcome::Compacting(first(self.wall, self.store_state().vector));
+            while let WriteOutcome::Compacting(step) = outcome {
+                outcome = self.write(Write::Compact(step));
+            }
         }
     }
 

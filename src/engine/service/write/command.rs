@@ -96,8 +96,12 @@ impl Writer<'_> {
     fn steps(&mut self, request: &CommandRequest, user: UserId, plan: &mut Plan) -> Result<Option<Accepted>, Refusal> {
         if plan.outcome.has_more {
             let job = request.deletion_job(user, self.commit.wall);
-            if self.facts(operator_id()).earlier(&job.id).is_none() {
-                self.request(&job)?;
+            // The purge may have removed the job of an earlier deletion.
+            if self.facts(operator_id()).earlier(&job.id).is_none()
+                && let Err(error) = self.request(&job)
+                && error.code != gaggle_base::error::ErrorCode::IdReused
+            {
+                return Err(error);
             }
         }
         let mut all: Vec<Accepted> = plan.omitted.iter().filter_map(|id| self.facts(user).earlier(id)).collect();

@@ -10,43 +10,51 @@ use gaggle_protocol::model::users::personal::{Note, ReadingPreferences};
 use gaggle_protocol::model::users::preferences::WebVisibility;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::DisplayName, Own, Text(limits::WIDE_DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public)
+    declare(Collection::DisplayName, Own, Text(limits::WIDE_DISPLAY_NAME_CHARS_MAX), Owner(ANY), Public, WithOwner)
         .verb("name", "named")
         .admission(admit_display_name)
         .counts(index_display_name),
-    declare(Collection::About, Own, Text(limits::WIDE_ABOUT_CHARS_MAX), Owner(ANY), Public)
+    declare(Collection::About, Own, Text(limits::WIDE_ABOUT_CHARS_MAX), Owner(ANY), Public, WithOwner)
         .verb("describe", "described")
         .admission(admit_bio),
-    declare(Collection::Preferences, Own, Text(1_000), Owner(ANY), Private)
+    declare(Collection::Preferences, Own, Text(1_000), Owner(ANY), Private, WithOwner)
         .verb("set preferences for", "set preferences for"),
-    declare(Collection::WebVisibility, Own, typed::<WebVisibility>(), Owner(ANY), Private)
+    declare(Collection::WebVisibility, Own, typed::<WebVisibility>(), Owner(ANY), Private, WithOwner)
         .verb("hide", "hidden")
-        .flags(&[Listed]),
-    declare(Collection::NoIndex, Own, Toggle, Owner(ANY), Public).verb("hide", "hidden"),
-    declare(Collection::ReadingPreferences, Own, typed::<ReadingPreferences>(), Owner(ANY), Private)
-        .verb("set preferences for", "set preferences for"),
-    declare(Collection::Locale, Own, Text(20), Owner(ANY), Local).verb("set", "set").flags(&[PrecedesAccount]),
-    declare(Collection::ReadingLanguages, Own, Text(1_000), Owner(ANY), Private).verb("set", "set"),
-    declare(Collection::Avatar, Own, Media, Owner(ANY), Public).verb("set a picture for", "set a picture for"),
-    declare(Collection::Header, Own, Media, Owner(ANY), Public).verb("set a header for", "set a header for"),
+        .flags(&[Listed, NoText]),
+    declare(Collection::NoIndex, Own, Toggle, Owner(ANY), Public, WithOwner).verb("hide", "hidden"),
+    declare(Collection::ReadingPreferences, Own, typed::<ReadingPreferences>(), Owner(ANY), Private, WithOwner)
+        .verb("set preferences for", "set preferences for")
+        .flags(&[NoText]),
+    declare(Collection::Locale, Own, Text(20), Owner(ANY), Local, WithOwner)
+        .verb("set", "set")
+        .flags(&[PrecedesAccount, NoText]),
+    declare(Collection::ReadingLanguages, Own, Text(1_000), Owner(ANY), Private, WithOwner)
+        .verb("set", "set")
+        .flags(&[NoText]),
+    declare(Collection::Avatar, Own, Media, Owner(ANY), Public, WithOwner)
+        .verb("set a picture for", "set a picture for"),
+    declare(Collection::Header, Own, Media, Owner(ANY), Public, WithOwner).verb("set a header for", "set a header for"),
     declare(
         Collection::ProfileExtras,
         Own,
         long::<ProfileExtras, { limits::PROFILE_EXTRAS_BYTES_MAX }>(),
         Owner(ANY),
         Private,
+        WithOwner,
     )
     .verb("describe", "described"),
-    declare(Collection::FeaturedTag, Tag, Toggle, Owner(FEW), Public)
+    declare(Collection::FeaturedTag, Tag, Toggle, Owner(FEW), Public, WithOwner)
         .verb("feature", "featured")
         .admission(|cx, record| check_count(cx, record, "featured hashtags", limits::FEATURED_TAGS_MAX)),
-    declare(Collection::FeaturedAccount, Account, Toggle, Owner(FEW), Public)
+    declare(Collection::FeaturedAccount, Account, Toggle, Owner(FEW), Public, WithOwner)
         .verb("feature", "featured")
         .admission(admit_featured),
-    declare(Collection::AccountNote, Account, typed::<Note>(), Owner(FEW), Private)
+    declare(Collection::AccountNote, Account, typed::<Note>(), Owner(FEW), Private, WithKey)
         .verb("annotate", "annotated")
         .admission(admit_note),
-    declare(Collection::SuggestionDismissal, Account, Toggle, Owner(FEW), Private).verb("dismiss", "dismissed"),
+    declare(Collection::SuggestionDismissal, Account, Toggle, Owner(FEW), Private, WithOwner)
+        .verb("dismiss", "dismissed"),
 ];
 
 fn admit_display_name(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

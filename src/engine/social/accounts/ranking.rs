@@ -97,11 +97,12 @@ pub(crate) fn registered<'a>(
     Box::new(accounts.into_iter())
 }
 
-/// Whether an account is local, active and not silenced, and has not left the directory in its preferences.
+/// Whether an account is local, active, neither silenced nor disabled, and has not left the directory in its preferences.
 pub(crate) fn is_discoverable(viewer: &Viewer<'_>, user: UserId) -> bool {
     let preferences = serde_json::from_str::<serde_json::Value>(&viewer.view.text(user, Collection::Preferences));
     let has_left = preferences.is_ok_and(|preferences| preferences["discoverable"] == false);
     !has_left
         && !moderation::is_silenced(viewer.view.rows, user)
+        && !moderation::is_disabled(viewer.view.rows, user)
         && profile::registration(viewer.view, user).is_some_and(|(_, row)| !row.is_remote())
 }

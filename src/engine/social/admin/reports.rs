@@ -39,7 +39,8 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now:
             assigned: triage.assigned.and_then(|user| accounts::read(view, user)),
             resolved_by: triage.resolved.and_then(|(user, _)| accounts::read(view, user)),
             posts,
-            evidence_expiry: evidence::expiry(view.rows, key).map(Hlc::at),
+            is_forwarded: view.is_on(item.user, Collection::ForwardedReport, &record.key).then_some(true),
+            evidence_expiry: evidence::expiry(view.rows, key, report.account).map(Hlc::at),
             report,
             triage,
         })

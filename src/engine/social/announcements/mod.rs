@@ -13,16 +13,16 @@ use gaggle_protocol::model::requests::admin_views::Announcement;
 use gaggle_protocol::model::users::admin;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Announcement, Id, typed::<admin::Text>(), Operators, Private)
+    declare(Collection::Announcement, Id, typed::<admin::Text>(), Operators, Private, WithSite)
         .verb("announce", "announced")
         .admission(check_count),
-    declare(Collection::AnnouncementDismissal, Id, Toggle, Owner(FEW), Private).verb("dismiss", "dismissed"),
-    declare(Collection::AnnouncementReaction, Id, Toggle, Owner(FEW), Private)
+    declare(Collection::AnnouncementDismissal, Id, Toggle, Owner(FEW), Private, WithOwner).verb("dismiss", "dismissed"),
+    declare(Collection::AnnouncementReaction, Id, Toggle, Owner(FEW), Private, WithOwner)
         .verb("react to", "reacted to")
         .flags(&[CountedWhileActive])
         .admission(check_reaction)
         .counts(count_reaction),
-    declare(Collection::ReactionName, Id, typed::<admin::Text>(), Operators, Private).verb("name", "named"),
+    declare(Collection::ReactionName, Id, typed::<admin::Text>(), Operators, Private, WithSite).verb("name", "named"),
 ];
 
 fn count_reaction(keys: &mut Keys, write: LastWrite<'_>) {

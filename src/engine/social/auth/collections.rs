@@ -10,46 +10,50 @@ use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::users::access::{AppSlot, EmailAddress, InviteTerms, SignUp, Totp};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Device, Id, Toggle, Owner(ANY), Local)
+    declare(Collection::Device, Id, Toggle, Owner(ANY), Local, WithOwner)
         .verb("add", "added")
         .flags(&[KeepsHistory, Credential])
         .counts(index_device),
-    declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local).verb("offer", "offered").flags(&[Credential]),
-    declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local).verb("name", "named"),
-    declare(Collection::Password, Own, Text(limits::BCRYPT_HASH_CHARS), Owner(ANY), Secret)
+    declare(Collection::DeviceCode, Id, Text(20), Owner(ANY), Local, WithOwner)
+        .verb("offer", "offered")
+        .flags(&[Credential, NoText]),
+    declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local, WithOwner).verb("name", "named"),
+    declare(Collection::Password, Own, Text(limits::BCRYPT_HASH_CHARS), Owner(ANY), Secret, WithOwner)
         .verb("set", "set")
         .flags(&[PrecedesAccount, Credential])
         .admission(admit_password),
-    declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret)
+    declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret, Until(invites::revoked_at))
         .verb("set", "set")
-        .flags(&[Revocable, Credential])
+        .flags(&[Credential])
         .admission(admit_second_factor),
-    declare(Collection::EmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
+    declare(Collection::EmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret, Until(invites::revoked_at))
         .verb("set", "set")
-        .flags(&[Revocable, Credential])
+        .flags(&[Credential])
         .admission(admit_address)
         .counts(index_address),
-    declare(Collection::NewEmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret)
+    declare(Collection::NewEmailAddress, Own, typed::<EmailAddress>(), Owner(ANY), Secret, Until(invites::revoked_at))
         .verb("set", "set")
-        .flags(&[Revocable, Credential])
+        .flags(&[Credential])
         .admission(admit_address),
-    declare(Collection::Invite, Id, Text(20), Operators, Local)
+    declare(Collection::Invite, Id, Text(20), Operators, Local, WithSite)
         .verb("invite", "invited")
-        .flags(&[ForModerators, Credential])
+        .flags(&[ForModerators, Credential, NoText])
         .admission(admit_invite),
-    declare(Collection::InviteTerms, Id, typed::<InviteTerms>(), Operators, Cluster)
+    declare(Collection::InviteTerms, Id, typed::<InviteTerms>(), Operators, Cluster, WithSite)
         .verb("invite", "invited")
         .flags(&[ForModerators]),
-    declare(Collection::SignUpApproval, Own, Toggle, Operators, Local)
+    declare(Collection::SignUpApproval, Own, Toggle, Operators, Local, WithSite)
         .verb("require approval by", "required approval by"),
-    declare(Collection::SignUp, Id, typed::<SignUp>(), Operators, Cluster).flags(&[Erased]),
-    declare(Collection::App, Own, Text(1_000), Owner(ANY), Local)
+    declare(Collection::SignUp, Id, typed::<SignUp>(), Operators, Cluster, WithSite),
+    declare(Collection::App, Own, Text(1_000), Owner(ANY), Local, Always("its owner is an app"))
         .verb("register", "registered")
         .flags(&[PrecedesAccount]),
-    declare(Collection::AppToken, Own, Text(10), Owner(ANY), Local).verb("issue", "issued").flags(&[PrecedesAccount]),
-    declare(Collection::AppSlot, Own, large::<AppSlot>(), Owner(ANY), Local)
+    declare(Collection::AppToken, Own, Text(10), Owner(ANY), Local, Always("its owner is an app"))
+        .verb("issue", "issued")
+        .flags(&[PrecedesAccount, NoText]),
+    declare(Collection::AppSlot, Own, large::<AppSlot>(), Owner(ANY), Local, Always("its owner is an app"))
         .verb("register", "registered")
-        .flags(&[PrecedesAccount]),
+        .flags(&[PrecedesAccount, NoText]),
 ];
 
 /// Gateways verify bcrypt hashes, and a hash states its own cost. So only a takeover may store one.

@@ -57,10 +57,15 @@ pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refus
     if key == operator_id() {
         return Ok(key);
     }
-    let user = account_of(rows, key).filter(|user| *user != operator_id()).ok_or_else(revoked)?;
-    moderation::check_active(rows, user)?;
+    let user = active_holder(rows, key)?;
     moderation::check_enabled(rows, user)?;
     Ok(user)
+}
+
+/// The active account that has a key, even if its login is disabled.
+pub(crate) fn active_holder(rows: &dyn Rows, key: UserId) -> Result<UserId, Refusal> {
+    let user = account_of(rows, key).filter(|user| *user != operator_id()).ok_or_else(revoked)?;
+    moderation::check_active(rows, user).map(|()| user)
 }
 
 /// [`authenticate`] for a write, which a gateway may also send for an account in a background job.

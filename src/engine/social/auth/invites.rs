@@ -25,6 +25,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Registration;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::Record;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::credentials::{GRANT, invite_id, invite_key, recovery_text};
 use gaggle_protocol::model::users::access::{InviteTerms, OpenInvite};
@@ -42,6 +43,11 @@ fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
 /// invite under the account's id, which cannot collide with the hash of a real invite.
 pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
     invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
+}
+
+/// When a lockout has revoked a credential that was written at this timestamp.
+pub(crate) fn revoked_at(rows: &dyn Rows, user: UserId, _: &Record, written: Hlc) -> Option<Wall> {
+    Some(last_lockout(rows, user)).filter(|lockout| written <= *lockout).map(|lockout| dates::of(rows, lockout))
 }
 
 /// The value of an account's password, or of another setting that a thief could abuse, unless a lockout has revoked it.

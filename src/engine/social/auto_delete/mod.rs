@@ -33,8 +33,10 @@ const SCAN_MAX: usize = 1_000;
 const DAYS_MAX: u32 = 3_650;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::AutoDelete, Own, typed::<Policy>(), Owner(ANY), Local).flags(&[Listed]).admission(admit),
-    declare(Collection::AutoDeleteClock, Id, typed::<Wall>(), Operators, Cluster),
+    declare(Collection::AutoDelete, Own, typed::<Policy>(), Owner(ANY), Local, WithOwner)
+        .flags(&[Listed, NoText])
+        .admission(admit),
+    declare(Collection::AutoDeleteClock, Id, typed::<Wall>(), Operators, Cluster, WithSite).flags(&[NoText]),
 ];
 
 fn admit(_: Context<'_>, record: &Record) -> Result<(), Refusal> {

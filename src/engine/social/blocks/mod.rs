@@ -13,19 +13,19 @@ use crate::social::tables::view::View;
 use gaggle_protocol::model::users::personal::MuteOptions;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Mute, Account, Toggle, Owner(FEW), Private)
+    declare(Collection::Mute, Account, Toggle, Owner(FEW), Private, WithOwner)
         .verb("mute", "muted")
         .repeats(mute_repeats)
         .counts(list_by_time),
-    declare(Collection::Block, Account, Toggle, Owner(FEW), Private)
+    declare(Collection::Block, Account, Toggle, Owner(FEW), Private, WithOwner)
         .verb("block", "blocked")
         .flags(&[SetByActivities])
         .repeats(keeps_out)
         .counts(list_by_time)
         .blocks(|_, account| Some(RecordKey::Account(account))),
-    declare(Collection::MuteOptions, Account, typed::<MuteOptions>(), Owner(FEW), Private)
+    declare(Collection::MuteOptions, Account, typed::<MuteOptions>(), Owner(FEW), Private, WithOwner)
         .verb("mute", "muted")
-        .flags(&[Incidental]),
+        .flags(&[Incidental, NoText]),
 ];
 
 /// The collection and key of each record with which a user could block this account.

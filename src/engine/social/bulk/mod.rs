@@ -32,10 +32,14 @@ const OVERTAKING_MAX: usize = 32;
 const WATCHED: usize = 2 * OVERTAKING_MAX;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::BulkAction, Id, typed::<BulkAction>(), Operators, Cluster).admission(admit).topics(by_time),
-    declare(Collection::BulkUndo, Id, typed::<BulkUndo>(), Operators, Cluster).admission(admit).topics(by_time),
-    declare(Collection::BulkPart, Id, typed::<Vec<UserId>>(), Operators, Cluster),
-    declare(Collection::BulkProgress, Id, typed::<u32>(), Operators, Cluster),
+    declare(Collection::BulkAction, Id, typed::<BulkAction>(), Operators, Cluster, Always(MODERATION))
+        .admission(admit)
+        .topics(by_time),
+    declare(Collection::BulkUndo, Id, typed::<BulkUndo>(), Operators, Cluster, Always(MODERATION))
+        .admission(admit)
+        .topics(by_time),
+    declare(Collection::BulkPart, Id, typed::<Vec<UserId>>(), Operators, Cluster, Always(MODERATION)).flags(&[NoText]),
+    declare(Collection::BulkProgress, Id, typed::<u32>(), Operators, Cluster, Always(MODERATION)).flags(&[NoText]),
 ];
 
 fn admit(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

@@ -58,7 +58,7 @@ pub(crate) fn is_undone(view: View<'_>, write: &causes::Write, user: UserId) -> 
     undo.is_some_and(|(_, undo)| outranks(view, undo.by, user))
 }
 
-/// Whether compaction has erased the passwords of the applicants that an action has rejected.
+/// Whether the purge has erased the passwords of the applicants that an action has rejected.
 pub(super) fn has_lost_applicants(view: View<'_>, state: &State) -> bool {
     let is_lost = |user: &UserId| {
         let writes = records::newest_writes(view.rows, *user, &RecordKey::Own.subject(Collection::Password), 2);
@@ -106,7 +106,7 @@ impl Part<'_> {
 
     fn push(&mut self, owner: UserId, collection: Collection, key: RecordKey, value: Value) {
         let label = records::prefix(owner, collection, &key);
-        // Compaction can erase a restored password or address only if its id has a time.
+        // With a time in its id, a restored password or address needs no cutoff of its own later.
         let is_secret = self.state.action.order.measure == Measure::Reject && self.pass == Pass::Undo;
         let id = if is_secret { step_id(self.command, &label) } else { self.pass.request_id(self.state.id, &label) };
         self.writes.push(Write { owner, id, record: Record::from_parts(collection, key, value) });

@@ -6,12 +6,34 @@ use crate::replica::rows;
 use crate::social::declaration::prelude::*;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Cutoff, Own, Typed(|bytes| rows::decode::<Scope>(bytes).is_some()), Owner(ANY), Local)
-        .flags(&[KeepsHistory, Cutoffs])
-        .admission(only_primary),
-    declare(Collection::DependentCutoff, Own, Typed(|bytes| rows::decode::<Scope>(bytes).is_some()), Owner(ANY), Local)
-        .flags(&[Expires, Cutoffs])
-        .admission(only_primary),
-    declare(Collection::RepairNotice, Id, Typed(|bytes| rows::decode::<Missed>(bytes).is_some()), Operators, Local)
-        .admission(only_primary),
+    declare(
+        Collection::Cutoff,
+        Own,
+        Typed(|bytes| rows::decode::<Scope>(bytes).is_some()),
+        Owner(ANY),
+        Local,
+        Always("the merge needs it"),
+    )
+    .flags(&[KeepsHistory, Cutoffs, NoText])
+    .admission(only_primary),
+    declare(
+        Collection::DependentCutoff,
+        Own,
+        Typed(|bytes| rows::decode::<Scope>(bytes).is_some()),
+        Owner(ANY),
+        Local,
+        Always("the merge needs it"),
+    )
+    .flags(&[Expires, Cutoffs, NoText])
+    .admission(only_primary),
+    declare(
+        Collection::RepairNotice,
+        Id,
+        Typed(|bytes| rows::decode::<Missed>(bytes).is_some()),
+        Operators,
+        Local,
+        WithSite,
+    )
+    .admission(only_primary)
+    .flags(&[NoText]),
 ];

@@ -1,13 +1,14 @@
 //! Compaction: finds the overwritten writes of records, and removes them with [cutoffs](crate::replica::cutoff).
 //!
-//! A pass scans the table of records in bounded steps. It then scans this host's log, and truncates it after each secret
-//! that was removed. Last, it scans the posts for [lost nodes](lost_nodes) of exclusions. The primary decides when.
-//! The [purge] of deleted text is a separate pass, because it needs no other host.
+//! A pass scans the table of records in bounded steps, and then the posts for [lost nodes](lost_nodes) of exclusions. The
+//! primary decides when. The purge is a separate pass, because it needs no other host. It removes the records that have
+//! [ended], and then [truncates the log](purge) after all text that has left the tables.
 //!
 //! A step scans 4,096 rows. A cutoff reads its record's history and removes up to 2,048 writes, or all of them at a
 //! host that gets it in a snapshot. Retention uses a cutoff too, to forget the ids of one millisecond in several steps.
 
 pub(crate) mod collections;
+mod ended;
 mod lost_nodes;
 mod plan;
 mod purge;
@@ -21,11 +22,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::replica::commit::Commit;
 use crate::replica::cutoff::Scope;
+use crate::replica::keys;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::replica::{entry, keys};
 use crate::social::tables::policy::{Declared, Flag};
-use crate::social::tables::records;
 use crate::social::tables::records::RecordRow;
+use ended::Clocks;
 use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -43,6 +44,8 @@ pub struct CompactionStep {
     now: Wall,
     /// The time by which transient records expire.
     measured: Wall,
+    /// Whether all hosts were up then, and agreed on the time.
+    is_agreed: bool,
     /// What any host held then. Every host holds it by now. For a purge, what this host held.
     pub(crate) stable: VersionVector,
     position: Position,
@@ -53,9 +56,11 @@ pub struct CompactionStep {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 enum Position {
     Records(Vec<u8>),
+    /// A pass of release 0.1.17 may have stopped here.
     Log(Vec<u8>),
     Posts(Vec<u8>),
     Purge(Vec<u8>),
+    Ended(Vec<u8>),
 }
 
 /// Where a step is in the daily schedule. The store keeps that, so an election neither repeats a pass nor starts it over.
@@ -84,7 +89,14 @@ impl CompactionStep {
 
     /// The first step of a pass.
     pub(crate) fn first(now: Wall, stable: VersionVector) -> Self {
-        Self { now, measured: now, stable, position: Position::Records(Vec::new()), schedule: Schedule::None }
+        Self {
+            now,
+            measured: now,
+            is_agreed: true,
+            stable,
+            position: Position::Records(Vec::new()),
+            schedule: Schedule::None,
+        }
     }
 
     /// Lets transient records expire by the steady clock.
@@ -92,9 +104,14 @@ impl CompactionStep {
         Self { measured, ..self }
     }
 
+    /// Says that a host is down, or that the hosts disagree on the time.
+    pub(crate) fn without_agreement(self) -> Self {
+        Self { is_agreed: false, ..self }
+    }
+
     /// The first step of a purge of these entries.
     pub(crate) fn first_of_purge(now: Wall, held: VersionVector) -> Self {
-        Self { position: Position::Purge(Vec::new()), ..Self::first(now, held) }
+        Self { position: Position::Ended(Vec::new()), ..Self::first(now, held) }
     }
 
     /// Performs this step, and returns the next one.
@@ -103,7 +120,7 @@ impl CompactionStep {
         // During a snapshot, a record's history may have gaps.
         let can_compact =
             commit.is_whole() && meta.vector.covers(&self.stable) && meta.version >= capability::COMPACTION;
-        let is_purge = matches!(self.position, Position::Purge(_));
+        let is_purge = matches!(self.position, Position::Ended(_) | Position::Purge(_));
         if !is_purge && !can_compact {
             return None;
         }
@@ -130,11 +147,14 @@ impl CompactionStep {
     fn advance(&self, commit: &mut Commit<'_, Payload>, position: &Position) -> Option<Position> {
         Some(match position {
             Position::Purge(from) => Position::Purge(purge::step(commit, from, &self.stable)?),
-            Position::Records(from) => self.compact(commit, from).map_or(Position::Log(Vec::new()), Position::Records),
-            Position::Log(from) => match self.erase_from_log(commit, from) {
-                Some(next) => Position::Log(next),
-                None => Position::Posts(lost_nodes::rebuild(commit, &[])?),
-            },
+            Position::Ended(from) => {
+                let clocks = Clocks { now: commit.wall, measured: self.measured, is_agreed: self.is_agreed };
+                ended::step(commit, from, clocks).map_or(Position::Purge(Vec::new()), Position::Ended)
+            }
+            Position::Records(from) => {
+                self.compact(commit, from).map_or(Position::Posts(Vec::new()), Position::Records)
+            }
+            Position::Log(_) => Position::Posts(Vec::new()),
             Position::Posts(from) => Position::Posts(lost_nodes::rebuild(commit, from)?),
         })
     }
@@ -163,28 +183,6 @@ impl CompactionStep {
         }
         next
     }
-
-    /// Truncates the log towards the first removed secret from a key on. Returns where to continue.
-    fn erase_from_log(&self, commit: &mut Commit<'_, Payload>, from: &[u8]) -> Option<Vec<u8>> {
-        let mut scanned = 0;
-        let mut next = None;
-        let mut secret = None;
-        commit.rows.ascend(Table::Log, from, &[], &mut |key, bytes| {
-            scanned += 1;
-            secret = entry::parse(bytes).ok().filter(|entry| {
-                matches!(&entry.payload, Payload::Record(record) if plan::is_erased(record.collection)
-                    && self.stable.holds(entry.id)
-                    && records::scope(record, entry.user).has_passed::<Payload>(&commit.rows, &entry.request))
-            });
-            next = (secret.is_some() || scanned == limits::COMPACTION_SCAN_ROWS).then(|| key.to_vec());
-            if next.is_some() { Walk::Stop } else { Walk::On }
-        });
-        if let Some(mut upto) = secret.map(|entry| entry.id) {
-            upto.seq.0 = upto.seq.0.min(commit.meta().cut.get(upto.origin).0 + limits::CUT_ENTRIES_MAX);
-            commit.truncate(&[(upto.origin, upto.seq)].into_iter().collect());
-        }
-        next
-    }
 }
 
 /// A record that may have writes to remove: the prefix of their keys, its owner and its collection.
@@ -206,7 +204,6 @@ fn candidates(rows: &dyn Rows, from: &[u8]) -> (Vec<Candidate>, Option<Vec<u8>>)
         // The next step skips the other writes of the last record.
         let may_shrink = previous == prefix
             || next.is_some()
-            || collection.has(Flag::Revocable)
             || collection.has(Flag::Transient)
             || (plan::drops_tombstones(collection) && is_tombstone());
         if may_shrink && !collection.has(Flag::KeepsHistory) && found.last().is_none_or(|last| last.0 != prefix) {

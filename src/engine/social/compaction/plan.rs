@@ -2,14 +2,13 @@
 //!
 //! Three kinds of writes stay: those whose ids have no time (imported ones, those of jobs, and those with a chosen id);
 //! until the next write, one whose id is later than its successor's, because a client's clock was fast; and a single
-//! overwritten write that is not secret, because a range tombstone would take as much space.
+//! overwritten write, because a range tombstone would take as much space. The [purge](super::ended) removes those with text.
 //!
 //! Beyond those, what stays depends on the kind of record:
 //!
 //! - For toggles: the writes since it was turned on.
 //! - For follows, blocks, mutes and the other limited collections: nothing once undone, except for streams.
 //! - For an undone boost: the boost and its tombstone, for streams.
-//! - For two-factor secrets and e-mail addresses: the last write; nothing after a lockout or the account's deletion.
 //! - For locks, devices, uploads, notification policies, reports, the audit log: all writes, because readers use their
 //!   history.
 //! - For the parts of remote posts, and the results of remote polls: all writes, until they are erased.
@@ -22,9 +21,7 @@ use uuid::Uuid;
 use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::replica::{cutoff, keys, meta, request_age};
-use crate::social::auth::invites;
-use crate::social::moderation;
-use crate::social::tables::policy::{Access, Declared, Flag, Writers};
+use crate::social::tables::policy::{Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
 use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
@@ -39,11 +36,6 @@ pub(super) fn drops_tombstones(collection: Collection) -> bool {
     collection.is_outbox()
         || collection == Collection::Deferred
         || matches!(collection.policy().writers, Writers::Owner(max) if max < usize::MAX)
-}
-
-/// Whether a collection's old values must leave the store, even if that saves no space.
-pub(super) fn is_erased(collection: Collection) -> bool {
-    collection.policy().access == Access::Secret || collection.has(Flag::Erased)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -127,11 +119,8 @@ impl History {
         let read = streamed::first_read(rows, owner, collection, self.writes.first()?.at);
         let unread = self.writes.partition_point(|write| read.is_none_or(|read| write.at <= read));
         let current = self.settled.min(unread.max(self.len().saturating_sub(streamed::WRITES_MAX))).checked_sub(1)?;
-        let RecordVersion { at, state, .. } = self.writes[current];
-        let is_revoked = collection.has(Flag::Revocable)
-            && (at <= invites::last_lockout(rows, owner) || moderation::check_not_deleted(rows, owner).is_err());
+        let RecordVersion { state, .. } = self.writes[current];
         let plan = match state {
-            _ if is_revoked => self.before(self.settled),
             _ if collection.has(Flag::Transient) => self.before(self.expired.max(current)),
             // A toggle is on since the first of several such writes.
             State::On => self.through(self.writes[..current].iter().rposition(|write| write.state != State::On)?),
@@ -143,7 +132,7 @@ impl History {
             }
             State::Off | State::Value => self.before(current),
         };
-        plan.filter(|plan| plan.removed > 1 || plan.removed == self.len() || is_erased(collection))
+        plan.filter(|plan| plan.removed > 1 || plan.removed == self.len())
     }
 
     /// Removes the writes up to a tombstone. The tombstone goes last, or an earlier write would count again.

@@ -1,4 +1,4 @@
-//! The purge: truncates this host's log after the posts and edits whose text has left the tables.
+//! The purge: truncates this host's log after the entries whose text has left the tables.
 //!
 //! A busy site's log drops them by itself, but a quiet one would keep them for years. An entry cannot be blanked, because
 //! hosts compare the digests of their logs. Truncation loses no data, since a host that lacks the entries gets a snapshot.
@@ -8,12 +8,16 @@ use crate::replica::commit::Commit;
 use crate::replica::entry::{self, Entry};
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::moderation;
+use crate::social::tables::policy::Declared;
 use crate::social::tables::{calendar, posts};
 use gaggle_base::id::{Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::unknown_variant;
 
 /// Checks some of the `held` entries from a key on. Returns where to continue.
 pub(super) fn step(commit: &mut Commit<'_, Payload>, from: &[u8], held: &VersionVector) -> Option<Vec<u8>> {
@@ -43,14 +47,19 @@ pub(super) fn step(commit: &mut Commit<'_, Payload>, from: &[u8], held: &Version
     next
 }
 
-/// If an entry has the text of a post that is gone: the timestamp of its delete, or the entry's own if the post expired.
+/// If an entry has text that has left the tables: the timestamp of its post's delete, or else the entry's own.
 fn removed_since(rows: &dyn Rows, entry: &Entry<Payload>) -> Option<Hlc> {
-    let post = if let Payload::Revision(revision) = &entry.payload {
-        (!revision.change.is_delete()).then(|| revision.post.clone())
-    } else {
-        matches!(entry.payload, Payload::Post(_)).then(|| PostId { author: entry.user, request: entry.request.clone() })
+    let post = match &entry.payload {
+        Payload::Post(_) => PostId { author: entry.user, request: entry.request.clone() },
+        Payload::Revision(revision) if !revision.change.is_delete() => revision.post.clone(),
+        Payload::Record(record) => {
+            let has_text = record.collection.holds_text() && record.value != Value::Off;
+            let is_removed = rows.get(Table::Requests, &keys::request(entry.user, &entry.request)).is_none();
+            return (is_removed && (has_text || moderation::deleted_at(rows, entry.user).is_some()))
+                .then_some(entry.hlc);
+        }
+        Payload::Register(_) | Payload::Trim(_) | Payload::Revision(_) => return None,
+        _ => unknown_variant(),
     };
-    let post = post.filter(|post| posts::find(rows, post).is_none())?;
-    let revisions = posts::request(rows, &post).map(|row| row.revisions).unwrap_or_default();
-    Some(revisions.iter().find(|known| known.change.is_delete()).map_or(entry.hlc, |delete| delete.entry.hlc))
+    posts::gone_since(rows, &post, entry.hlc)
 }

@@ -17,8 +17,10 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::operation::Operation;
+
+const REPLACED: &str = "a later write has replaced this one: nothing to do";
 
 /// Rejects a write that may be the repetition of a removed one.
 ///
@@ -31,6 +33,12 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
         let code = if cx.is_import() { ErrorCode::AlreadyJoined } else { ErrorCode::BadRequest };
         return Err(Refusal::new(code, "the post with this key was already published or cancelled: use a new key"));
     }
+    let may_have_text = Payload::may_have_text(&[request.collection as u8]);
+    if may_have_text && Scope::Request(cx.user, id.clone()).cutoff::<Payload>(cx.rows).is_some() {
+        // Jobs take this for success, as they do while the write is stored.
+        let code = if cx.is_import() { ErrorCode::AlreadyJoined } else { ErrorCode::IdReused };
+        return Err(Refusal::new(code, REPLACED));
+    }
     // An import has respelled the ids that it did not find.
     let imported = || RequestId::from(Uuid::try_parse(id.as_str()).ok().filter(|_| cx.is_import())?).uuid();
     let Some(uuid) = id.uuid().or_else(imported) else { return Ok(None) };
@@ -38,7 +46,7 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
         return Ok(None);
     };
     if cx.is_import() {
-        return Err(Refusal::new(ErrorCode::AlreadyJoined, "a later write has replaced this one: nothing to do"));
+        return Err(Refusal::new(ErrorCode::AlreadyJoined, REPLACED));
     }
     if request_age::made_at(&cutoff.into()) > Some(cx.wall)
         && let Ok(untimed) = uuid.simple().to_string().parse()
@@ -47,13 +55,6 @@ pub(crate) fn check_id(cx: Context<'_>, op: &Operation) -> Result<Option<Request
     }
     let message = format!("the id {id} is older than the kept history of this record: check the clock of your machine");
     Err(Refusal::new(ErrorCode::TooOld, message))
-}
-
-/// The id for a secret whose own id has no time. Compaction could never remove that write, and the old secret with it.
-pub(crate) fn erasable_id(cx: Context<'_>, op: &Operation) -> Option<RequestId> {
-    // The retry of a scheduled post's change must be recognised, or it would undo a later one.
-    let is_secret = matches!(op, Operation::Record(record) if plan::is_erased(record.collection) && !record.collection.is_scheduled());
-    (is_secret && cx.id.uuid().is_none()).then(|| request_age::timed(cx.wall, key_of(cx.id.as_str())))
 }
 
 /// The last tombstone of a record, with its time and owner, if this entry is the cutoff that removed it. Both have the same

@@ -2,6 +2,7 @@
 
 mod ended;
 mod purge;
+mod unreadable;
 
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -16,6 +17,7 @@ use crate::replica::{entry, merge};
 use crate::service::admission::{AdmissionResult, AdmissionRules};
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::tables::Tables;
+use crate::service::testing::federation::{EVE, connected, newest};
 use crate::service::testing::host::{Host, key, refused, user};
 use crate::service::{digest_of, snapshot};
 use crate::social::compaction::CompactionStep;
@@ -89,6 +91,11 @@ fn cluster() -> [Host; 3] {
     hosts
 }
 
+/// The same at the newest version.
+fn current() -> [Host; 3] {
+    cluster().map(newest)
+}
+
 /// Lets some days pass and runs a whole compaction. Returns the largest number of requests that one step removed.
 fn compact_after(host: &mut Host, days: u64) -> u64 {
     host.wall.0 += days * DAY;
@@ -103,6 +110,17 @@ fn compact_after(host: &mut Host, days: u64) -> u64 {
     assert_eq!(outcome, WriteOutcome::Done);
     assert_eq!(counts::verify(&host.rows), has_counts.then(Vec::new));
     most
+}
+
+/// Lets some days pass and runs a whole purge.
+fn purge_after(host: &mut Host, days: u64) {
+    host.wall.0 += days * DAY;
+    let mut outcome = WriteOutcome::Compacting(CompactionStep::first_of_purge(host.wall, host.store_state().vector));
+    while let WriteOutcome::Compacting(step) = outcome {
+        let before = host.rows.count(Table::Log);
+        outcome = host.write(Write::Compact(step));
+        assert!(before.saturating_sub(host.rows.count(Table::Log)) <= limits::CUT_ENTRIES_MAX);
+    }
 }
 
 /// A whole snapshot.
@@ -178,16 +196,16 @@ fn a_secret_leaves_the_tables_and_the_log_of_every_host() {
     };
     let deletion = Operation::set_account(Collection::Suspend, "bob", Value::On);
     for end in [Operation::set_own(Collection::Totp, Value::Off), deletion] {
-        let [mut a, mut b, _] = cluster();
+        let [mut a, mut b, _] = current();
         run(&mut a, BOB, Operation::set_own(Collection::Totp, Value::of(&Totp::new(SECRET.to_vec()))));
-        compact_after(&mut a, 9);
+        purge_after(&mut a, 9);
         assert_eq!(values(&a, Collection::Totp, &RecordKey::Own).len(), 1);
         run(&mut a, BOB, end);
         b.pull(&a);
-        compact_after(&mut a, 9);
+        purge_after(&mut a, 7);
         b.pull(&a);
         assert_eq!((has_secret(&a), has_secret(&b)), (false, true));
-        compact_after(&mut b, 18);
+        purge_after(&mut b, 16);
         assert!(!has_secret(&b));
     }
 }
@@ -211,7 +229,8 @@ fn the_ip_address_of_a_sign_up_leaves_every_host_after_30_days() {
     assert!(has_address(&a) && has_address(&b));
     compact_after(&mut a, 1);
     b.pull(&a);
-    compact_after(&mut b, 30);
+    purge_after(&mut a, 0);
+    purge_after(&mut b, 30);
     assert_eq!((has_address(&a), has_address(&b)), (false, false));
     assert_eq!(a.rows.merged(), b.rows.merged());
 }
@@ -347,7 +366,9 @@ fn undone_follows_mutes_and_blocks_stay_until_their_posts_expire() {
     assert_eq!(streamed(&host), wanted, "from the tables");
     trim(&mut host);
     compact_after(&mut host, 1);
-    assert_eq!(follows(&host), [Value::On]);
+    for collection in [Collection::Mute, Collection::Block] {
+        assert_eq!(values(&host, collection, &RecordKey::Account(user(ANN))), []);
+    }
 }
 
 #[test]

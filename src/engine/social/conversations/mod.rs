@@ -27,9 +27,15 @@ use gaggle_protocol::model::requests::response::{Conversation, PostView, QueryRe
 use gaggle_protocol::model::users::personal::Marker;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::ConversationRead, Id, typed::<Marker>(), Owner(ANY), Local).verb("read", "read"),
-    declare(Collection::ConversationRemoved, Id, typed::<Marker>(), Owner(ANY), Local).verb("remove", "removed"),
-    declare(Collection::LateConversation, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
+    declare(Collection::ConversationRead, Id, typed::<Marker>(), Owner(ANY), Local, WithOwner)
+        .verb("read", "read")
+        .flags(&[NoText]),
+    declare(Collection::ConversationRemoved, Id, typed::<Marker>(), Owner(ANY), Local, WithOwner)
+        .verb("remove", "removed")
+        .flags(&[NoText]),
+    declare(Collection::LateConversation, Id, Toggle, Owner(ANY), Local, WithOwner)
+        .admission(only_primary)
+        .topics(move_to_top),
 ];
 
 /// About how many rows it takes to load a conversation.

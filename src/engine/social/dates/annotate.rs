@@ -44,7 +44,7 @@ impl Annotate for PostView {
             listed: calendar.corrected(self.timestamp.hlc),
         };
         if let Some((view, created)) = details.poll.as_mut().zip(dates.created) {
-            view.ends = view.poll.end(Hlc::at(created));
+            view.ends = view.ends.min(view.poll.end(Hlc::at(created)));
         }
         each(details.quote.as_mut().and_then(|quote| quote.post.as_deref_mut()), calendar);
         details.dates = (dates != PostDates::default()).then(|| Box::new(dates));

@@ -16,7 +16,7 @@ use gaggle_protocol::model::record::key_of;
 const DOMAIN_BYTES_MAX: usize = 253 + ":65535".len();
 
 pub(crate) const COLLECTIONS: &[Declaration] =
-    &[declare(Collection::DomainBlock, Id, typed::<String>(), Owner(FEW), Private)
+    &[declare(Collection::DomainBlock, Id, typed::<String>(), Owner(FEW), Private, WithOwner)
         .verb("block", "blocked")
         .flags(&[Listed])
         .admission(check_domain)

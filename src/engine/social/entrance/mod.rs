@@ -24,11 +24,27 @@ use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::rejection::needs_upgrade;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::SignUpAddress, Id, typed::<IpAddr>(), Operators, Cluster).flags(&[Transient, Erased]),
-    declare(Collection::Applicant, Id, typed::<Applicant>(), Operators, Cluster).flags(&[Transient, Erased]),
-    declare(Collection::IpBlock, Id, typed::<IpBlock>(), Operators, Cluster).flags(&[Erased]),
-    declare(Collection::EmailBlock, Id, typed::<EmailBlock>(), Operators, Cluster),
-    declare(Collection::ConfirmEmail, Own, Toggle, Operators, Cluster).flags(&[KeepsHistory]),
+    declare(
+        Collection::SignUpAddress,
+        Id,
+        typed::<IpAddr>(),
+        Operators,
+        Cluster,
+        Always("staff have 30 days to find the sign-ups of an abuser"),
+    )
+    .flags(&[Transient]),
+    declare(
+        Collection::Applicant,
+        Id,
+        typed::<Applicant>(),
+        Operators,
+        Cluster,
+        Always("staff have 30 days to find the sign-ups of an abuser"),
+    )
+    .flags(&[Transient]),
+    declare(Collection::IpBlock, Id, typed::<IpBlock>(), Operators, Cluster, WithSite),
+    declare(Collection::EmailBlock, Id, typed::<EmailBlock>(), Operators, Cluster, WithSite),
+    declare(Collection::ConfirmEmail, Own, Toggle, Operators, Cluster, WithSite).flags(&[KeepsHistory]),
 ];
 
 /// Evaluates a query. `caller` is the account that the request acts for.

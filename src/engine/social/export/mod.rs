@@ -130,6 +130,22 @@ fn without_remote(rows: &dyn Rows, user: UserId, id: &RequestId, mut payload: Pa
     (!is_remote(user)).then_some(payload)
 }
 
+/// Whether an entry has ended with the account that wrote it. A mirror still needs the tombstones of that profile.
+fn has_ended(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool {
+    let ends = match payload {
+        Payload::Record(record) if record.collection == Collection::Report => !moderation::keeps_reports(rows, user),
+        Payload::Record(Record { key: RecordKey::Own, value: Value::Off, .. }) => false,
+        Payload::Record(record) if record.collection.ends_with_owner() => true,
+        Payload::Record(_) => !payload.media_files().is_empty(),
+        // Another host may have accepted a post while the account was deleted.
+        Payload::Post(_) => true,
+        Payload::Revision(revision) => !revision.change.is_delete(),
+        Payload::Register(_) | Payload::Trim(_) => false,
+        _ => unknown_variant(),
+    };
+    ends && moderation::deleted_at(rows, user).is_some()
+}
+
 /// The post that an entry deletes.
 fn deleted(payload: &Payload) -> Option<&PostId> {
     let Payload::Revision(Revision { post, change, .. }) = payload else { return None };
@@ -212,12 +228,7 @@ impl Page<'_> {
         else {
             return;
         };
-        // The files of a deleted account are collected, and its notes, lists, filters and votes end with it.
-        let ends_with_account = !payload.media_files().is_empty()
-            || matches!(&payload, Payload::Record(record) if record.since() >= limits::VERSION_7);
-        let is_kept = matches!(&payload, Payload::Record(record) if record.collection == Collection::Report)
-            && moderation::keeps_reports(view.rows, user);
-        if ends_with_account && !is_kept && moderation::check_not_deleted(view.rows, user).is_err() {
+        if has_ended(view.rows, user, &payload) {
             return;
         }
         if self.viewer.scope == Scope::Unrestricted

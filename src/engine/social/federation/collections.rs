@@ -1,5 +1,7 @@
 //! The site's identity, its outbox, and what it stores of other servers.
 
+use crate::replica::rows::Rows;
+use crate::social::dates;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::records;
 use gaggle_base::capability;
@@ -13,48 +15,63 @@ use gaggle_protocol::model::remote::{Migration, RemoteActor, RemoteState, Remote
 use minicbor::bytes::ByteVec;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::FederationSite, Id, typed::<FederationSite>(), Operators, Cluster)
+    declare(Collection::FederationSite, Id, typed::<FederationSite>(), Operators, Cluster, WithSite)
         .flags(&[ConfiguresHosts])
         .admission(only_once),
-    declare(Collection::Federating, Own, Toggle, Operators, Local)
+    declare(Collection::Federating, Own, Toggle, Operators, Local, WithSite)
         .verb("federate", "federated")
         .flags(&[ConfiguresHosts]),
-    declare(Collection::DomainRule, Id, typed::<DomainRule>(), Operators, Cluster),
-    declare(Collection::Outbox, Id, large::<Outgoing>(), Operators, Cluster).flags(&[Listed, ConfiguresHosts]),
-    declare(Collection::Delayed, Id, large::<Outgoing>(), Operators, Cluster).flags(&[Listed, ConfiguresHosts]),
-    declare(Collection::ServerStatus, Id, typed::<ServerStatus>(), Operators, Cluster),
-    declare(Collection::Migration, Own, typed::<Migration>(), Owner(ANY), Local).verb("move", "moved"),
-    declare(Collection::RemoteActor, Own, large::<RemoteActor>(), Owner(ANY), Local)
+    declare(Collection::DomainRule, Id, typed::<DomainRule>(), Operators, Cluster, WithSite),
+    declare(Collection::Outbox, Id, large::<Outgoing>(), Operators, Cluster, WithSite).flags(&[
+        Listed,
+        ConfiguresHosts,
+        NoText,
+    ]),
+    declare(Collection::Delayed, Id, large::<Outgoing>(), Operators, Cluster, WithSite).flags(&[
+        Listed,
+        ConfiguresHosts,
+        NoText,
+    ]),
+    declare(Collection::ServerStatus, Id, typed::<ServerStatus>(), Operators, Cluster, WithSite).flags(&[NoText]),
+    declare(Collection::Migration, Own, typed::<Migration>(), Owner(ANY), Local, WithOwner).verb("move", "moved"),
+    declare(Collection::RemoteActor, Own, large::<RemoteActor>(), Owner(ANY), Local, WithOwner)
         .verb("describe", "described")
         .admission(only_remote),
-    declare(Collection::RemoteHandle, Id, Toggle, Owner(ANY), Local).verb("claim", "claimed").admission(only_remote),
-    declare(Collection::RemotePart, Id, large::<ByteVec>(), Owner(FEW), Local)
+    declare(Collection::RemoteHandle, Id, Toggle, Owner(ANY), Local, WithOwner)
+        .verb("claim", "claimed")
+        .admission(only_remote),
+    declare(Collection::RemotePart, Id, large::<ByteVec>(), Owner(FEW), Local, Until(part_end))
         .flags(&[KeepsHistory, PrecedesAccount])
         .admission(only_remote),
-    declare(Collection::RemoteTally, OwnPost, typed::<RemoteTally>(), Owner(ANY), Local)
+    declare(Collection::RemoteTally, OwnPost, typed::<RemoteTally>(), Owner(ANY), Local, WithOwner)
         .verb("count", "counted")
-        .flags(&[KeepsHistory])
+        .flags(&[KeepsHistory, NoText])
         .admission(only_remote),
-    declare(Collection::FollowActivity, Account, typed::<String>(), Owner(ANY), Local)
+    declare(Collection::FollowActivity, Account, typed::<String>(), Owner(ANY), Local, WithOwner)
         .verb("follow", "followed")
         .admission(only_remote)
-        .repeats(marker_repeats),
-    declare(Collection::FormerFollower, Account, typed::<Wall>(), Owner(ANY), Local).admission(only_primary),
-    declare(Collection::RemoteState, OwnPost, typed::<RemoteState>(), Owner(ANY), Local).admission(only_remote),
-    declare(Collection::Stamps, Post, large::<Stamps>(), Owner(ANY), Local).admission(only_remote),
+        .repeats(marker_repeats)
+        .flags(&[NoText]),
+    declare(Collection::FormerFollower, Account, typed::<Wall>(), Owner(ANY), Local, WithOwner)
+        .admission(only_primary)
+        .flags(&[NoText]),
+    declare(Collection::RemoteState, OwnPost, typed::<RemoteState>(), Owner(ANY), Local, WithOwner)
+        .admission(only_remote)
+        .flags(&[NoText]),
+    declare(Collection::Stamps, Post, large::<Stamps>(), Owner(ANY), Local, WithOwner)
+        .admission(only_remote)
+        .flags(&[NoText]),
     // Its owner is locked, like every remote account, so follows are checked for approval.
-    declare(Collection::ScreenedFollow, Account, Toggle, Owner(ANY), Local).admission(only_remote),
-    declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local),
-    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster).admission(check_relay),
-    declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster),
-    declare(Collection::Deferred, Id, large::<DeferredPart>(), Operators, Cluster).flags(&[Erased, ConfiguresHosts]),
-    declare(Collection::Forwarded, Id, large::<ByteVec>(), Operators, Cluster).flags(&[
-        Transient,
-        Erased,
-        ConfiguresHosts,
-    ]),
-    declare(Collection::KnownSuspension, Account, typed::<Hlc>(), Operators, Local),
-    declare(Collection::Fetched, Post, Toggle, Owner(ANY), Local)
+    declare(Collection::ScreenedFollow, Account, Toggle, Owner(ANY), Local, WithOwner).admission(only_remote),
+    declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local, WithKey),
+    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster, WithSite).admission(check_relay),
+    declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster, WithSite).flags(&[NoText]),
+    declare(Collection::Deferred, Id, large::<DeferredPart>(), Operators, Cluster, WithSite).flags(&[ConfiguresHosts]),
+    declare(Collection::Forwarded, Id, large::<ByteVec>(), Operators, Cluster, WithSite)
+        .flags(&[Transient, ConfiguresHosts]),
+    declare(Collection::KnownSuspension, Account, typed::<Hlc>(), Operators, Local, Always(MODERATION))
+        .flags(&[NoText]),
+    declare(Collection::Fetched, Post, Toggle, Owner(ANY), Local, WithOwner)
         .verb("fetch", "fetched")
         .flags(&[Incidental])
         .topics(|_, _| Vec::new())
@@ -91,4 +108,9 @@ fn only_remote(cx: Context<'_>, _: &Record) -> Result<(), Refusal> {
 /// The marker of an activity is a tombstone, and each one is stored.
 fn marker_repeats(_: Context<'_>, record: &Record) -> Option<bool> {
     (record.value == Value::Off).then_some(true)
+}
+
+/// A part ends with its tombstone, which the delete of its post or the change of its profile writes.
+fn part_end(rows: &dyn Rows, _: UserId, last: &Record, written: Hlc) -> Option<Wall> {
+    (last.value == Value::Off).then(|| dates::of(rows, written))
 }

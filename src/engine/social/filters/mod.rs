@@ -5,10 +5,10 @@ use crate::social::records::checks::{check_count, check_text, new_value};
 use gaggle_protocol::model::users::personal::{FilterRule, FilterSettings};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Filter, Id, typed::<FilterSettings>(), Owner(FEW), Private)
+    declare(Collection::Filter, Id, typed::<FilterSettings>(), Owner(FEW), Private, WithOwner)
         .verb("create", "created")
         .admission(check_filter),
-    declare(Collection::FilterRule, Id, typed::<FilterRule>(), Owner(FEW), Private)
+    declare(Collection::FilterRule, Id, typed::<FilterRule>(), Owner(FEW), Private, WithOwner)
         .verb("filter", "filtered")
         .admission(check_rule),
 ];

@@ -16,9 +16,33 @@ use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::takeover::{FormerRequest, is_replaceable};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::FormerAccount, Id, typed::<FormerAccount>(), Operators, Cluster).flags(&[ConfiguresHosts]),
-    declare(Collection::FormerKey, Id, typed::<FormerKey>(), Operators, Cluster).flags(&[ConfiguresHosts]),
-    declare(Collection::Alias, Id, typed::<String>(), Operators, Cluster).flags(&[ConfiguresHosts]),
+    declare(
+        Collection::FormerAccount,
+        Id,
+        typed::<FormerAccount>(),
+        Operators,
+        Cluster,
+        Always("other servers need it to verify the deletion"),
+    )
+    .flags(&[ConfiguresHosts]),
+    declare(
+        Collection::FormerKey,
+        Id,
+        typed::<FormerKey>(),
+        Operators,
+        Cluster,
+        Always("other servers need it to verify the deletion"),
+    )
+    .flags(&[ConfiguresHosts]),
+    declare(
+        Collection::Alias,
+        Id,
+        typed::<String>(),
+        Operators,
+        Cluster,
+        Always("other servers need it to verify the deletion"),
+    )
+    .flags(&[ConfiguresHosts]),
 ];
 
 /// The text of the alias with this key. That of a post is its timestamp, which is its id in the API.

@@ -12,27 +12,29 @@ use gaggle_base::id::Language;
 use gaggle_protocol::model::users::personal::FollowOptions;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Follow, Account, Toggle, Owner(limits::FOLLOWS_MAX), Public)
+    declare(Collection::Follow, Account, Toggle, Owner(limits::FOLLOWS_MAX), Public, WithOwner)
         .verb("follow", "followed")
         .flags(&[SetByActivities, CountedWhileActive])
         .admission(admit_follow)
         .repeats(follow_repeats)
         .topics(notify_followee)
         .counts(count_follow),
-    declare(Collection::Locked, Own, Toggle, Owner(ANY), Public)
+    declare(Collection::Locked, Own, Toggle, Owner(ANY), Public, WithOwner)
         .verb("lock", "locked")
         .flags(&[KeepsHistory])
         .repeats(lock_repeats)
         .topics(list_lock),
-    declare(Collection::FollowApproval, Account, Toggle, Owner(ANY), Private)
+    declare(Collection::FollowApproval, Account, Toggle, Owner(ANY), Private, WithOwner)
         .verb("approve", "approved")
         .admission(admit_approval)
         .repeats(approval_repeats),
-    declare(Collection::FollowOptions, Account, typed::<FollowOptions>(), Owner(FEW), Private)
+    declare(Collection::FollowOptions, Account, typed::<FollowOptions>(), Owner(FEW), Private, WithOwner)
         .verb("set options for", "set options for")
-        .admission(admit_options),
-    declare(Collection::NotifyOfPosts, Account, Toggle, Owner(FEW), Private).verb("subscribe to", "subscribed to"),
-    declare(Collection::HiddenFollows, Own, Toggle, Owner(ANY), Public).verb("hide", "hidden"),
+        .admission(admit_options)
+        .flags(&[NoText]),
+    declare(Collection::NotifyOfPosts, Account, Toggle, Owner(FEW), Private, WithOwner)
+        .verb("subscribe to", "subscribed to"),
+    declare(Collection::HiddenFollows, Own, Toggle, Owner(ANY), Public, WithOwner).verb("hide", "hidden"),
 ];
 
 fn admit_follow(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

@@ -180,7 +180,9 @@ impl<'a> List<'a> {
             Relation::Of(owner, collection) => *collection != Collection::Follow || shows_follow(*owner, user),
             Relation::To(RecordKey::Account(followee), Collection::Follow) => shows_follow(user, *followee),
             Relation::To(key, Collection::Boost) if !self.viewer.may_know_boost(user, key) => false,
-            Relation::To(key, collection) => view.is_on(user, *collection, key) && !self.interests.hides(user),
+            Relation::To(key, collection) => {
+                view.is_on(user, *collection, key) && !self.interests.hides(user) && !self.viewer.is_blocked_by(user)
+            }
             Relation::Familiar(followee) => shows_follow(user, *followee) && follows.is_following(me, user),
             Relation::Requests => follows.state(user, me) == FollowState::Requested,
         };
@@ -278,6 +280,7 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
             incoming: follows.state(user, viewer.user),
             muted: is_on(Collection::Mute) && !mutes::has_expired(view, viewer.user, user),
             blocked: is_on(Collection::Block),
+            blocked_by: viewer.is_blocked_by(user).then_some(true),
             suspended: moderation::is_suspended(view.rows, user).then_some(true),
             ..Relationship::default()
         })

@@ -19,6 +19,7 @@ use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::credentials::derived_id;
+use gaggle_protocol::model::requests::dated::Dated;
 use gaggle_protocol::model::users::account::FollowState;
 use gaggle_protocol::unknown_variant;
 
@@ -46,7 +47,7 @@ pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refu
 /// effect of an earlier such record. The inbox does the same for remote followers.
 ///
 /// An imported follow is a request if its line says so. Older exports do not, and have the silence before the follow.
-pub(crate) fn screening(cx: Context<'_>, follow: &Record, is_pending: Option<bool>) -> Option<Record> {
+pub(crate) fn screening(cx: Context<'_>, follow: &Record, dated: Option<&Dated>) -> Option<Record> {
     let (&RecordKey::Account(followee), Collection::Follow, Value::On) =
         (&follow.key, follow.collection, &follow.value)
     else {
@@ -57,8 +58,13 @@ pub(crate) fn screening(cx: Context<'_>, follow: &Record, is_pending: Option<boo
     }
 
     let is_on = |collection| cx.view().is_on(cx.user, collection, &follow.key);
-    let is_screened =
-        is_pending.unwrap_or_else(|| moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee));
+    let is_screened = match dated.filter(|dated| dated.is_pending.is_some()) {
+        // If a lock makes it a request, then it must end with that lock.
+        Some(dated) => {
+            cx.view().on_since(followee, Collection::Locked, &RecordKey::Own).is_none_or(|since| since.hlc > dated.at)
+        }
+        None => moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee),
+    };
     let value = if is_screened { Value::On } else { Value::Off };
     (is_screened != is_on(Collection::ScreenedFollow) && !is_on(Collection::Follow))
         .then(|| Record::from_parts(Collection::ScreenedFollow, follow.key.clone(), value))

@@ -10,12 +10,13 @@ use gaggle_protocol::model::numbered::{ids_in, key, member_key};
 use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::List, Id, typed::<ListSettings>(), Owner(FEW), Private)
+    declare(Collection::List, Id, typed::<ListSettings>(), Owner(FEW), Private, WithOwner)
         .verb("create", "created")
         .admission(check_list),
-    declare(Collection::ListMember, Id, typed::<ListMember>(), Owner(FEW), Private)
+    declare(Collection::ListMember, Id, typed::<ListMember>(), Owner(FEW), Private, WithOwner)
         .verb("list", "listed")
-        .admission(check_member),
+        .admission(check_member)
+        .flags(&[NoText]),
 ];
 
 fn check_list(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

@@ -7,21 +7,21 @@ use crate::social::declaration::prelude::*;
 use crate::social::tables::boosts;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Like, Post, Toggle, Owner(ANY), Public)
+    declare(Collection::Like, Post, Toggle, Owner(ANY), Public, WithOwner)
         .verb("like", "liked")
         .flags(&[SetByActivities, CountedWhileActive])
         .topics(like_topics)
         .counts(|keys, write| count(keys, write, Count::Likes)),
-    declare(Collection::Boost, Post, Toggle, Owner(ANY), Public)
+    declare(Collection::Boost, Post, Toggle, Owner(ANY), Public, WithOwner)
         .verb("boost", "boosted")
         .flags(&[SetByActivities, CountedWhileActive])
         .topics(boost_topics)
         .counts(|keys, write| count(keys, write, Count::Boosts)),
-    declare(Collection::BoostVisibility, Post, Text(10), Owner(ANY), Private)
+    declare(Collection::BoostVisibility, Post, Text(10), Owner(ANY), Private, WithOwner)
         .verb("boost", "boosted")
-        .flags(&[Incidental]),
-    declare(Collection::Bookmark, Post, Toggle, Owner(ANY), Private).verb("bookmark", "bookmarked"),
-    declare(Collection::Pin, OwnPost, Toggle, Owner(ANY), Public).verb("pin", "pinned"),
+        .flags(&[Incidental, NoText]),
+    declare(Collection::Bookmark, Post, Toggle, Owner(ANY), Private, WithOwner).verb("bookmark", "bookmarked"),
+    declare(Collection::Pin, OwnPost, Toggle, Owner(ANY), Public, WithOwner).verb("pin", "pinned"),
 ];
 
 fn like_topics(owner: UserId, record: &Record) -> Vec<Topic> {

@@ -1,5 +1,6 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
+pub(crate) mod appeals;
 pub(crate) mod causes;
 pub(crate) mod lock;
 
@@ -14,6 +15,7 @@ use crate::social::tables::item::Item;
 use crate::social::tables::{names, records};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::RecordKey;
@@ -68,10 +70,16 @@ pub(crate) fn check_not_locked(rows: &dyn Rows, user: UserId) -> Result<(), Refu
 
 /// Rejects an account that its user has deleted. Only a remote account can return.
 pub(crate) fn check_not_deleted(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
-    match records::last(rows, user, Collection::Suspend, &RecordKey::Account(user)).filter(|(_, row)| row.is_on()) {
+    match deleted_at(rows, user) {
         Some(_) => Err(Refusal::new(ErrorCode::Suspended, "this account was deleted")),
         None => Ok(()),
     }
+}
+
+/// The timestamp at which an account was deleted.
+pub(crate) fn deleted_at(rows: &dyn Rows, user: UserId) -> Option<Hlc> {
+    let (at, row) = records::last(rows, user, Collection::Suspend, &RecordKey::Account(user))?;
+    row.is_on().then_some(at.hlc)
 }
 
 /// Whether the reports by and about an account exist. A deletion before cluster version 14 has ended them, and their files

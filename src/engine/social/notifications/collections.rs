@@ -7,23 +7,33 @@ use gaggle_protocol::model::users::personal::{NotificationPolicy, RequestDecisio
 use gaggle_protocol::model::users::site_notice::{Addressee, SiteNotice};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::NotificationsRead, Own, Text(20), Owner(ANY), Local).verb("read", "read"),
-    declare(Collection::NotificationsCleared, Own, Text(20), Owner(ANY), Local).verb("clear", "cleared"),
-    declare(Collection::MutedThread, Post, Toggle, Owner(ANY), Private).verb("mute", "muted"),
-    declare(Collection::DismissedNotification, Id, Toggle, Owner(ANY), Local).verb("dismiss", "dismissed"),
-    declare(Collection::NotificationPolicy, Own, typed::<NotificationPolicy>(), Owner(ANY), Private)
+    declare(Collection::NotificationsRead, Own, Text(20), Owner(ANY), Local, WithOwner)
+        .verb("read", "read")
+        .flags(&[NoText]),
+    declare(Collection::NotificationsCleared, Own, Text(20), Owner(ANY), Local, WithOwner)
+        .verb("clear", "cleared")
+        .flags(&[NoText]),
+    declare(Collection::MutedThread, Post, Toggle, Owner(ANY), Private, WithOwner).verb("mute", "muted"),
+    declare(Collection::DismissedNotification, Id, Toggle, Owner(ANY), Local, WithOwner).verb("dismiss", "dismissed"),
+    declare(Collection::NotificationPolicy, Own, typed::<NotificationPolicy>(), Owner(ANY), Private, WithOwner)
         .verb("set a policy for", "set a policy for")
-        .flags(&[KeepsHistory]),
-    declare(Collection::NotificationRequest, Account, typed::<RequestDecision>(), Owner(ANY), Private)
+        .flags(&[KeepsHistory, NoText]),
+    declare(Collection::NotificationRequest, Account, typed::<RequestDecision>(), Owner(ANY), Private, WithOwner)
         .verb("decide on", "decided on")
-        .flags(&[KeepsHistory]),
-    declare(Collection::InboxCheckpoint, Id, large::<InboxCheckpoint>(), Owner(ANY), Local).admission(only_primary),
-    declare(Collection::LateNotification, Id, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
-    declare(Collection::EditNotification, Post, Toggle, Owner(ANY), Local).admission(only_primary).topics(move_to_top),
-    declare(Collection::PushKey, Id, typed::<PushKey>(), Operators, Cluster),
-    declare(Collection::PushSubscription, Id, typed::<PushSubscription>(), Owner(FEW), Secret)
+        .flags(&[KeepsHistory, NoText]),
+    declare(Collection::InboxCheckpoint, Id, large::<InboxCheckpoint>(), Owner(ANY), Local, WithOwner)
+        .admission(only_primary)
+        .flags(&[NoText]),
+    declare(Collection::LateNotification, Id, Toggle, Owner(ANY), Local, WithOwner)
+        .admission(only_primary)
+        .topics(move_to_top),
+    declare(Collection::EditNotification, Post, Toggle, Owner(ANY), Local, WithOwner)
+        .admission(only_primary)
+        .topics(move_to_top),
+    declare(Collection::PushKey, Id, typed::<PushKey>(), Operators, Cluster, WithSite),
+    declare(Collection::PushSubscription, Id, typed::<PushSubscription>(), Owner(FEW), Secret, WithOwner)
         .verb("subscribe", "subscribed"),
-    declare(Collection::SiteNotice, Id, large::<SiteNotice>(), Operators, Local)
+    declare(Collection::SiteNotice, Id, large::<SiteNotice>(), Operators, Local, Always(MODERATION))
         .verb("notify", "notified")
         .flags(&[Confidential, ForModerators])
         .topics(address),

@@ -15,12 +15,12 @@ use gaggle_protocol::model::posts::poll::{Poll, Vote};
 use gaggle_protocol::model::posts::post::PostId;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Vote, Post, typed::<Vote>(), Owner(ANY), Private)
+    declare(Collection::Vote, Post, typed::<Vote>(), Owner(ANY), Private, WithOwner)
         .verb("vote in", "voted in")
-        .flags(&[ListedWithValue, SetByActivities, CountedWhileActive])
+        .flags(&[ListedWithValue, SetByActivities, CountedWhileActive, NoText])
         .admission(check_vote)
         .counts(count_vote),
-    declare(Collection::PollEnd, Post, Toggle, Owner(ANY), Private)
+    declare(Collection::PollEnd, Post, Toggle, Owner(ANY), Private, WithOwner)
         .verb("end", "ended")
         .admission(check_end)
         .topics(notify_owner),
@@ -31,7 +31,7 @@ pub(crate) fn find(rows: &dyn Rows, post: &PostId) -> Option<(Box<Poll>, Wall)> 
     let (at, row) = posts::find(rows, post)?;
     let poll = PostRow::decode(&row)?.extension.poll?;
     let end = poll.end(Hlc::at(dates::of(rows, at.hlc)));
-    Some((poll, end))
+    Some((poll, embeds::early_end(rows, post).map_or(end, |early| early.min(end))))
 }
 
 fn has_ended(cx: Context<'_>, post: &PostId, end: Wall) -> bool {

@@ -259,7 +259,8 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
     // A request for members only is never the retry of a post that has left the site.
     let is_marked = posts::is_for_members(cx.rows, &id);
     let has_left = kept.as_ref().is_some_and(|kept| kept.federated.is_some());
-    let must_be_marked = request.members_only == Some(true) && restriction.is_none();
+    // Release 0.1.17 has stored a local-only post without the mark.
+    let must_be_marked = request.members_only == Some(true) && request.local_only.is_none() && restriction.is_none();
     let members_only =
         (is_marked || must_be_marked || (has_left && request.extent() == Extent::Members)).then_some(true);
     // A deleted post no longer says what admission has added to it.
@@ -273,7 +274,7 @@ pub(crate) fn earlier(cx: Context<'_>, request: &NewPost, subject: &[u8]) -> Vec
     let policies = Vec::from_iter(policies.into_iter().filter(is_requested));
     let syntaxes = Syntax::ALL.map(|syntax| (syntax != Syntax::First).then_some(syntax));
 
-    vary(&mut all, &[restriction.clone()], |extension| &mut extension.restriction);
+    vary(&mut all, std::slice::from_ref(&restriction), |extension| &mut extension.restriction);
     vary(&mut all, &[members_only], |extension| &mut extension.members_only);
     vary(&mut all, &[None, Some(true)], |extension| &mut extension.has_restricted_parent);
     vary(&mut all, &syntaxes, |extension| &mut extension.syntax);

@@ -9,10 +9,11 @@ use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::unknown_variant;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::QuotePolicy, OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private)
+    declare(Collection::QuotePolicy, OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private, WithOwner)
         .verb("set a policy for", "set a policy for")
-        .admission(check_policy),
-    declare(Collection::QuoteRevocation, Post, Toggle, Owner(ANY), Private)
+        .admission(check_policy)
+        .flags(&[NoText]),
+    declare(Collection::QuoteRevocation, Post, Toggle, Owner(ANY), Private, WithOwner)
         .verb("revoke", "revoked")
         .admission(check_revocation),
 ];

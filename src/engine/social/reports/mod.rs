@@ -1,6 +1,7 @@
 //! Reports and the audit log. A report opens its posts to moderators, so the reporter must be able to read them.
 
 use crate::social::declaration::prelude::*;
+use crate::social::evidence;
 use crate::social::records::checks::limit_acts;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
@@ -16,25 +17,25 @@ use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::admin::Report;
 use gaggle_protocol::model::users::admin::{Event, Triage};
 
-pub(crate) const COLLECTIONS: &[Declaration] =
-    &[
-        declare(Collection::Report, Id, typed::<Report>(), Owner(limits::REPORTS_MAX), Private)
-            .verb("report", "reported")
-            .flags(&[KeepsHistory, Confidential])
-            .admission(check)
-            .topics(list_for_staff),
-        declare(Collection::ReportTriage, Id, typed::<Triage>(), Operators, Private)
-            .verb("decide", "decided")
-            .flags(&[KeepsHistory, Confidential, ForModerators]),
-        declare(Collection::Evidence, Id, Typed(Evidence::is_valid), Operators, Local)
-            .flags(&[KeepsHistory, Expires])
-            .admission(only_primary),
-        declare(Collection::ForwardedReport, Id, Toggle, Owner(ANY), Local).verb("forward", "forwarded"),
-        declare(Collection::AuditLog, Id, typed::<Event>(), Operators, Private)
-            .verb("log", "logged")
-            .flags(&[KeepsHistory, Confidential])
-            .topics(list_for_staff),
-    ];
+pub(crate) const COLLECTIONS: &[Declaration] = &[
+    declare(Collection::Report, Id, typed::<Report>(), Owner(limits::REPORTS_MAX), Private, Always(MODERATION))
+        .verb("report", "reported")
+        .flags(&[KeepsHistory, Confidential])
+        .admission(check)
+        .topics(list_for_staff),
+    declare(Collection::ReportTriage, Id, typed::<Triage>(), Operators, Private, Always(MODERATION))
+        .verb("decide", "decided")
+        .flags(&[KeepsHistory, Confidential, ForModerators]),
+    declare(Collection::Evidence, Id, Typed(Evidence::is_valid), Operators, Local, Until(evidence::end))
+        .flags(&[KeepsHistory, Expires, AwaitsAllHosts])
+        .admission(only_primary),
+    declare(Collection::ForwardedReport, Id, Toggle, Owner(ANY), Local, Always(MODERATION))
+        .verb("forward", "forwarded"),
+    declare(Collection::AuditLog, Id, typed::<Event>(), Operators, Private, Always(MODERATION))
+        .verb("log", "logged")
+        .flags(&[KeepsHistory, Confidential])
+        .topics(list_for_staff),
+];
 
 /// Admits a write to the collection of reports.
 fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

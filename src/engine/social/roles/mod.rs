@@ -13,11 +13,12 @@ use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::users::admin::Role;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Role, Account, typed::<Role>(), Operators, Private)
+    declare(Collection::Role, Account, typed::<Role>(), Operators, Private, WithSite)
         .verb("appoint", "appointed")
         .admission(check_grant)
-        .repeats(revocation_repeats),
-    declare(Collection::AdminOffer, Account, Toggle, Operators, Local)
+        .repeats(revocation_repeats)
+        .flags(&[NoText]),
+    declare(Collection::AdminOffer, Account, Toggle, Operators, Local, WithSite)
         .verb("make an offer to", "made an offer to")
         .admission(check_offer),
 ];

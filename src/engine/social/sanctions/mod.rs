@@ -14,28 +14,28 @@ use gaggle_protocol::model::users::admin::Warning;
 use gaggle_protocol::model::users::sanction::{Source, Step};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Suspend, Account, Toggle, Operators, Public)
+    declare(Collection::Suspend, Account, Toggle, Operators, Public, Always(MODERATION))
         .verb("suspend", "suspended")
         .flags(&[ForModerators, Sanction, KeepsHistory])
         .admission(admit_suspension)
         .repeats(changes_causes),
-    declare(Collection::Silence, Account, Toggle, Operators, Public)
+    declare(Collection::Silence, Account, Toggle, Operators, Public, Always(MODERATION))
         .verb("silence", "silenced")
         .flags(&[ForModerators, Sanction, KeepsHistory])
         .repeats(changes_causes),
-    declare(Collection::Disabled, Account, Toggle, Operators, Private)
+    declare(Collection::Disabled, Account, Toggle, Operators, Private, Always(MODERATION))
         .verb("disable", "disabled")
         .flags(&[ForModerators, Sanction]),
-    declare(Collection::Remove, Post, Toggle, Operators, Public)
+    declare(Collection::Remove, Post, Toggle, Operators, Public, Always(MODERATION))
         .verb("remove", "removed")
         .flags(&[ForModerators])
         .repeats(keeps_out)
         .topics(removal_topics),
-    declare(Collection::Warning, Id, typed::<Warning>(), Operators, Private)
+    declare(Collection::Warning, Id, typed::<Warning>(), Operators, Private, Always(MODERATION))
         .verb("warn", "warned")
         .flags(&[Confidential, ForModerators])
         .topics(notify_warned),
-    declare(Collection::DeletionOrder, Account, Toggle, Operators, Local)
+    declare(Collection::DeletionOrder, Account, Toggle, Operators, Local, Always(MODERATION))
         .verb("delete", "deleted")
         .flags(&[Sanction])
         .admission(admit_deletion_order),

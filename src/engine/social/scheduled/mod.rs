@@ -22,11 +22,11 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         long::<ScheduledPost, { limits::WIDE_BODY_BYTES_MAX }>(),
         Owner(ANY),
         Private,
+        WithOwner,
     )
     .verb("schedule", "scheduled")
-    .flags(&[Erased])
     .admission(check_record),
-    declare(Collection::ScheduledMedia, Id, Media, Owner(ANY), Private).verb("schedule", "scheduled"),
+    declare(Collection::ScheduledMedia, Id, Media, Owner(ANY), Private, WithOwner).verb("schedule", "scheduled"),
 ];
 
 /// How far a gateway's clock may be ahead of the primary's.

@@ -3,8 +3,10 @@
 use crate::social::declaration::prelude::*;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::FollowTag, Tag, Toggle, Owner(FEW), Private).verb("follow", "followed").repeats(follow_repeats),
-    declare(Collection::SearchOptOut, Own, Toggle, Owner(ANY), Public).verb("hide", "hidden"),
+    declare(Collection::FollowTag, Tag, Toggle, Owner(FEW), Private, WithOwner)
+        .verb("follow", "followed")
+        .repeats(follow_repeats),
+    declare(Collection::SearchOptOut, Own, Toggle, Owner(ANY), Public, WithOwner).verb("hide", "hidden"),
 ];
 
 /// As for accounts, only an app stores a repeated follow.

@@ -12,11 +12,18 @@ use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::users::admin;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::SiteIcon, Own, Media, Operators, Public).verb("set an icon for", "set an icon for"),
-    declare(Collection::Emoji, Tag, Media, Operators, Public).verb("add", "added").admission(check_emoji),
-    declare(Collection::SiteSetting, Tag, long::<admin::Text, { limits::LARGE_BODY_BYTES_MAX }>(), Operators, Private)
-        .verb("set", "set")
-        .admission(check_setting),
+    declare(Collection::SiteIcon, Own, Media, Operators, Public, WithSite).verb("set an icon for", "set an icon for"),
+    declare(Collection::Emoji, Tag, Media, Operators, Public, WithSite).verb("add", "added").admission(check_emoji),
+    declare(
+        Collection::SiteSetting,
+        Tag,
+        long::<admin::Text, { limits::LARGE_BODY_BYTES_MAX }>(),
+        Operators,
+        Private,
+        WithSite,
+    )
+    .verb("set", "set")
+    .admission(check_setting),
 ];
 
 /// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.

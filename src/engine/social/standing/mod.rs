@@ -27,17 +27,18 @@ use gaggle_protocol::model::users::standing::Tie;
 use gaggle_protocol::model::users::strike::{Appeal, Decision, Strike};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Strike, Id, large::<Strike>(), Operators, Private).flags(&[Confidential, ForModerators]),
-    declare(Collection::Appeal, Id, large::<Appeal>(), Operators, Private)
+    declare(Collection::Strike, Id, large::<Strike>(), Operators, Private, Always(MODERATION))
+        .flags(&[Confidential, ForModerators]),
+    declare(Collection::Appeal, Id, large::<Appeal>(), Operators, Private, Always(MODERATION))
         .flags(&[Confidential])
         .admission(strikes::admit_appeal)
         .topics(list_for_staff),
-    declare(Collection::AppealDecision, Id, typed::<Decision>(), Operators, Private)
+    declare(Collection::AppealDecision, Id, typed::<Decision>(), Operators, Private, Always(MODERATION))
         .flags(&[Confidential, ForModerators]),
-    declare(Collection::SeveredTie, Account, typed::<Tie>(), Owner(ANY), Local),
-    declare(Collection::KeptReports, Account, Toggle, Operators, Local).admission(only_primary),
+    declare(Collection::SeveredTie, Account, typed::<Tie>(), Owner(ANY), Local, WithOwner).flags(&[NoText]),
+    declare(Collection::KeptReports, Account, Toggle, Operators, Local, Always(MODERATION)).admission(only_primary),
     // A repeat is stored, because the lock of an earlier suspension does not count.
-    declare(Collection::SuspensionLock, Account, Toggle, Operators, Private)
+    declare(Collection::SuspensionLock, Account, Toggle, Operators, Private, Always(MODERATION))
         .flags(&[ForModerators, Sanction])
         .repeats(|_, _| Some(true)),
 ];
@@ -61,13 +62,13 @@ pub(crate) fn implied(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<(U
     notice.into_iter().chain(severance::ended_tie(cx, owner, record).map(|tie| (cx.user, tie))).collect()
 }
 
-/// The account of a key that names or revokes itself at a gateway, even if the account is suspended.
+/// The account of a key that names or revokes itself at a gateway, even if the account is suspended or disabled.
 pub(crate) fn of_own_device(rows: &dyn Rows, key: &PublicKey, source: Source, op: &Operation) -> Option<UserId> {
     let key = UserId::of(key);
     let is_name =
         |record: &Record<String>| record.collection == Collection::DeviceName && record.key == RecordKey::Id(key);
     let is_own = *op == Operation::revoke_device(key) || matches!(op, Operation::Record(record) if is_name(record));
-    let user = (source == Source::Door && is_own).then(|| devices::authenticate(&Unsuspended(rows), key).ok())??;
+    let user = (source == Source::Door && is_own).then(|| devices::active_holder(&Unsuspended(rows), key).ok())??;
     moderation::check_not_locked(rows, user).is_ok().then_some(user)
 }
 

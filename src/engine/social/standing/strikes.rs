@@ -11,6 +11,7 @@ use std::cmp::Reverse;
 
 use crate::replica::meta;
 use crate::social::context::{Context, bad_request};
+use crate::social::moderation::appeals::{self, stored};
 use crate::social::moderation::causes::{self, History, Write};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
@@ -32,22 +33,10 @@ use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike, S
 /// The most strikes that a user sees. With their texts, posts and appeals they fit in one response.
 const STRIKES_MAX: usize = 50;
 
-fn stored<T: for<'a> minicbor::Decode<'a, ()>>(view: View<'_>, of: Collection, key: UserId) -> Option<(Hlc, T)> {
-    let (at, row) = view.record(operator_id(), of, &RecordKey::Id(key))?;
-    Some((at.hlc, row.record.value.get()?))
-}
-
-/// The strike with a key. Release 822c9c7a also stored appeals against suspensions without one, under a key that ends with
-/// the suspension's timestamp.
-fn find(view: View<'_>, account: UserId, key: UserId) -> (Hlc, Strike) {
-    let since = Hlc(key.0.last_chunk().copied().map_or(0, u64::from_be_bytes));
-    stored(view, Collection::Strike, key).unwrap_or_else(|| (since, Strike::new(account, Measure::Suspend, "")))
-}
-
 /// The newest strikes of an account. Those of its current suspension come first.
 pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
     let keys = |of| causes::strike_keys(view.rows, of, user);
-    let load = |key| (key, find(view, user, key));
+    let load = |key| (key, appeals::strike(view, user, key));
     let mut all = Vec::from_iter(keys(Collection::Strike).chain(keys(Collection::Appeal)).map(load));
     all.retain(|(_, (_, strike))| strike.account == user);
     let since = History::load(view.rows, Collection::Suspend, user).by_staff_since();
@@ -60,15 +49,8 @@ pub(super) fn newest(view: View<'_>, user: UserId) -> Vec<StrikeView> {
 
 fn describe(view: View<'_>, key: UserId, (at, strike): (Hlc, Strike)) -> StrikeView {
     let rows = view.rows;
-    let is_approved = stored::<Decision>(view, Collection::AppealDecision, key).map(|(_, found)| found.is_approved);
-    let is_in_force = is_approved != Some(true)
-        && strike.sanction(strike.account).is_none_or(|(collection, key)| {
-            if collection == Collection::Remove {
-                return view.on_since(operator_id(), collection, &key).is_some_and(|since| since.hlc <= at);
-            }
-            let history = History::load(rows, collection, strike.account);
-            history.explained_by(at).is_some_and(|write| history.causes().iter().any(|cause| cause.key == write.key))
-        });
+    let is_approved = appeals::is_approved(view, key);
+    let is_in_force = is_approved != Some(true) && appeals::sanction_holds(view, at, &strike);
     // Only its author gets this, and moderators once the author has appealed.
     let post = strike.post.as_ref().filter(|post| post.author == strike.account);
     let post = post.and_then(|post| posts::find(rows, post));
@@ -89,7 +71,7 @@ pub(super) fn appeals(view: View<'_>, is_pending: Option<bool>, range: TimeRange
     journal::page(view, Collection::Appeal, range, |_, record| {
         let (RecordKey::Id(key), Some(Appeal { account, .. })) = (&record.key, record.value.get()) else { return None };
         moderation::check_not_deleted(view.rows, account).ok()?;
-        let found = describe(view.unbounded(), *key, find(view.unbounded(), account, *key));
+        let found = describe(view.unbounded(), *key, appeals::strike(view.unbounded(), account, *key));
         is_pending.is_none_or(|wanted| wanted == (found.is_in_force && found.is_approved.is_none())).then_some(found)
     })
 }
@@ -97,7 +79,7 @@ pub(super) fn appeals(view: View<'_>, is_pending: Option<bool>, range: TimeRange
 /// The sanction, the account and the timestamp of the strike that an appeal is against, if that suspends or silences.
 pub(crate) fn appealed_sanction(view: View<'_>, key: UserId) -> Option<(Collection, UserId, Hlc)> {
     let (_, Appeal { account, .. }) = stored(view, Collection::Appeal, key)?;
-    let (at, strike) = find(view, account, key);
+    let (at, strike) = appeals::strike(view, account, key);
     strike.sanction(account).filter(|(of, _)| causes::SANCTIONS.contains(of)).map(|(of, _)| (of, account, at))
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::replica::cutoff;
 use crate::replica::cutoff::Scope;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Carrier;
@@ -181,7 +182,7 @@ pub(super) fn may_reveal_posts(Record { collection, value, .. }: &Record) -> boo
 fn is_stored(rows: &dyn Rows, author: UserId, exclusion: &Exclusion) -> bool {
     let (owner, collection, key) = record_of(exclusion, author);
     rows.get(Table::Requests, &keys::request(owner, &exclusion.request)).is_some()
-        || Scope::Writes(owner, key.subject(collection)).has_passed::<Payload>(rows, &exclusion.request)
+        || cutoff::has_removed::<Payload>(rows, owner, &key.subject(collection), &exclusion.request)
 }
 
 /// Whether a remote account has turned the record off after this time. Its earlier writes then decide nothing, and expire.

@@ -3,8 +3,10 @@
 use minicbor::{Decode, Encode};
 
 use super::topic::Topic;
+use crate::replica::rows::Rows;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
@@ -20,6 +22,7 @@ pub struct Policy {
     pub(crate) value: ValueType,
     pub(crate) writers: Writers,
     pub(crate) access: Access,
+    pub(crate) kept: Kept,
     pub(crate) flags: &'static [Flag],
     /// The lists in which an owner's write appears.
     pub(crate) topics: fn(UserId, &Record) -> Vec<Topic>,
@@ -95,17 +98,37 @@ pub enum Access {
     Cluster,
 }
 
+/// How long the records of a collection stay. The [purge](crate::social::compaction) removes what has ended.
+///
+/// In every case, an overwritten value with text ends too, unless the collection [keeps its history](Flag::KeepsHistory).
+#[derive(Debug, Clone, Copy)]
+pub enum Kept {
+    /// They belong to no account.
+    WithSite,
+    /// They end with their owner's account.
+    WithOwner,
+    /// Their text also ends with the account that their key names.
+    WithKey,
+    /// Their text also ends at the time that this function returns for an owner's last write, and its timestamp.
+    Until(fn(&dyn Rows, UserId, &Record, Hlc) -> Option<Wall>),
+    /// They outlive the accounts that they concern, for this reason.
+    Always(&'static str),
+}
+
+/// Why the decisions of moderators, and what has led to them, are kept.
+pub(crate) const MODERATION: &str = "deleting an account must not erase what it has done, or what was done about that";
+
 /// A way in which a collection differs from most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flag {
     /// Compaction keeps its overwritten values, because they still decide something or expire in another way.
     KeepsHistory,
-    /// A lockout or the deletion of the account ends its values without overwriting them.
-    Revocable,
     /// It grants or revokes access, and its timestamp decides which other credentials it ends.
     Credential,
-    /// Its old values must leave the store even if that saves no space, as those of every [`Access::Secret`] do.
-    Erased,
+    /// Its values have only ids, numbers and states. So its old ones leave the store only where that saves space.
+    NoText,
+    /// An absent host may have a write that keeps its records from ending.
+    AwaitsAllHosts,
     /// Compaction removes each of its writes after `TRANSIENT_LIFETIME`, even the last one.
     Transient,
     /// Retention removes its records, as it does all whose key is a post.
@@ -146,6 +169,16 @@ pub trait Declared: Copy {
     /// Whether only operators write it.
     fn is_for_operators(self) -> bool {
         self.policy().writers == Writers::Operators
+    }
+
+    /// Whether its values may have what somebody has written, or a secret.
+    fn holds_text(self) -> bool {
+        !matches!(self.policy().value, ValueType::Toggle) && !self.has(Flag::NoText)
+    }
+
+    /// Whether a deleted account loses its records. The merge depends on this, so it must not change for a released collection.
+    fn ends_with_owner(self) -> bool {
+        !self.is_for_operators() && !matches!(self.policy().kept, Kept::Always(_))
     }
 
     /// Whether everybody may read it.

@@ -214,6 +214,15 @@ pub(crate) fn restates_first(row: &RequestRow<Payload>, change: &Change) -> bool
         && options(first.extension.poll.as_deref()) == options(change.poll.as_deref())
 }
 
+/// The timestamp of a post's delete, or `expired` if the post is gone without one. `None` while it exists.
+pub(crate) fn gone_since(rows: &dyn Rows, post: &PostId, expired: Hlc) -> Option<Hlc> {
+    if find(rows, post).is_some() {
+        return None;
+    }
+    let revisions = request(rows, post).map(|row| row.revisions).unwrap_or_default();
+    Some(revisions.iter().find(|known| known.change.is_delete()).map_or(expired, |delete| delete.entry.hlc))
+}
+
 /// What a deleted post replied to, if its delete recorded that.
 pub(crate) fn parent_of_deleted(rows: &dyn Rows, post: &PostId) -> Option<PostId> {
     request(rows, post)?.revisions.into_iter().find_map(|known| known.change.parent)

@@ -93,7 +93,7 @@ pub fn last(rows: &dyn Rows, owner: UserId, collection: Collection, key: &Record
     last_with_prefix(rows, &prefix(owner, collection, key))
 }
 
-pub(super) fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, RecordRow)> {
+pub(crate) fn last_with_prefix(rows: &dyn Rows, prefix: &[u8]) -> Option<(Timestamp, RecordRow)> {
     let mut last = None;
     rows.descend(Table::Settings, prefix, &keys::end(prefix), &mut |key, value| {
         last = RecordRow::parse(key, value);

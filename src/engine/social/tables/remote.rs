@@ -68,15 +68,24 @@ pub(crate) fn profile(rows: &dyn Rows, user: UserId) -> Option<RemoteProfile> {
 
 /// Decodes a body of an account's post or profile.
 pub(crate) fn assemble<T: for<'a> Decode<'a, ()>>(rows: &dyn Rows, owner: UserId, body: &Body) -> Option<T> {
+    tagged::decode(&whole(rows, owner, body)?).ok()
+}
+
+/// The bytes of a body, unless a part is missing.
+pub(crate) fn whole(rows: &dyn Rows, owner: UserId, body: &Body) -> Option<Vec<u8>> {
     let mut bytes = body.head.clone();
     for key in &body.parts {
         bytes.extend_from_slice(&value(rows, owner, Collection::RemotePart, &RecordKey::Id(*key)).get::<ByteVec>()?);
     }
-    tagged::decode(&bytes).ok()
+    Some(bytes)
 }
 
 /// What a viewer gets of a federated post. If a part is missing, the HTML is empty, and clients show the plain text.
-pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote, .. }: &Federated) -> FederatedView {
+pub(crate) fn view(
+    rows: &dyn Rows,
+    post: &PostId,
+    Federated { mentions, remote, fetched }: &Federated,
+) -> FederatedView {
     let updated = remote.as_ref().and_then(|remote| remote.updated);
     let remote = remote.as_ref().map(|remote| assemble::<RemoteContent>(rows, post.author, &remote.body));
     let remote = remote.map(Option::unwrap_or_default);
@@ -85,7 +94,8 @@ pub(crate) fn view(rows: &dyn Rows, post: &PostId, Federated { mentions, remote,
         None => local_post_uri(rows, &site_url(rows).unwrap_or_default(), post),
     };
     let mentions = mentions.iter().map(|user| (*user, names::shown_or_id(rows, *user))).collect();
-    FederatedView { uri, mentions, remote, updated, ..FederatedView::default() }
+    let fetched = fetched.filter(|_| updated.is_some());
+    FederatedView { uri, mentions, remote, updated, fetched, ..FederatedView::default() }
 }
 
 /// What a stored post has if other servers know it.

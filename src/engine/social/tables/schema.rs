@@ -5,6 +5,7 @@ use crate::replica::digest::Digested;
 use crate::replica::payload::{self, Cause, Effect, Known, Lifetime, MergeAction};
 use crate::replica::rows::{self, Rows, Table};
 use crate::replica::trim::Trim;
+use crate::social::tables::policy::ValueType;
 use crate::social::tables::policy::{self, Declared, Flag};
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{backdated, derived, exclusions, files, item, jobs, names, posts, records, remote, topic};
@@ -99,6 +100,14 @@ impl payload::Payload for Payload {
         Collection::of_key(subject) == Some(Collection::ScheduledPost)
     }
 
+    fn ends_with_user(subject: &[u8]) -> bool {
+        Collection::of_key(subject).is_some_and(Collection::ends_with_owner)
+    }
+
+    fn may_have_text(subject: &[u8]) -> bool {
+        Collection::of_key(subject).is_some_and(|collection| !matches!(collection.policy().value, ValueType::Toggle))
+    }
+
     fn is_erasable(id: &RequestId, kind: Kind, subject: &[u8]) -> bool {
         let is_part = |collection| matches!(collection, Collection::RemotePart | Collection::RemoteTally);
         activity_id::parse(id).is_some() || (kind == Kind::Record && Collection::of_key(subject).is_some_and(is_part))
@@ -150,11 +159,11 @@ impl payload::Payload for Payload {
             Self::Register(_) => 0,
             Self::Post(post) if post.is_large() => post.extension.since().max(capability::LONG_TEXTS),
             Self::Post(post) => post.extension.since(),
-            Self::Record(Record { collection: Collection::Cutoff, .. })
-                if matches!(self.cutoff_scope(), Some(Scope::Entries(_))) =>
-            {
-                capability::ERASURE
-            }
+            Self::Record(record @ Record { collection: Collection::Cutoff, .. }) => match self.cutoff_scope() {
+                Some(Scope::Entries(_)) => capability::ERASURE,
+                Some(Scope::User(_) | Scope::Request(..)) => capability::ENDED_RECORDS,
+                Some(Scope::Writes(..) | Scope::Forgettable) | None => record.since(),
+            },
             Self::Record(record) => record.since(),
             Self::Trim(_) => 1,
             Self::Revision(revision) => revision.change.since(),

@@ -30,7 +30,7 @@ pub(crate) use gaggle_protocol::rejection::no_such_post;
 use gaggle_protocol::unknown_variant;
 
 pub(crate) const COLLECTIONS: &[Declaration] =
-    &[declare(Collection::HomeRead, Own, Text(20), Owner(ANY), Local).verb("read", "read")];
+    &[declare(Collection::HomeRead, Own, Text(20), Owner(ANY), Local, WithOwner).verb("read", "read").flags(&[NoText])];
 
 /// One page of a timeline that merges lists.
 pub(crate) fn read(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, Refusal> {

@@ -21,6 +21,7 @@ use crate::social::moderation::Hidden;
 use crate::social::newcomers::Newcomers;
 use crate::social::tables::derived::{self, Count, Derived, Index, day_of};
 use crate::social::tables::item::Item;
+use crate::social::tables::policy::Kept;
 use crate::social::tables::policy::{Access, Flag, KeyType, ValueType, Writers};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
@@ -51,11 +52,17 @@ const RANKS_MAX: usize = 1_000;
 /// The newest posts that count until the derived rows are built.
 const UNINDEXED_POSTS_MAX: usize = 5_000;
 
-pub(crate) const COLLECTIONS: &[Declaration] =
-    &[declare(Collection::TrendRejection, KeyType::Id, ValueType::Toggle, Writers::Operators, Access::Private)
-        .verb("reject", "rejected")
-        .flags(&[Flag::ForModerators])
-        .repeats(keeps_out)];
+pub(crate) const COLLECTIONS: &[Declaration] = &[declare(
+    Collection::TrendRejection,
+    KeyType::Id,
+    ValueType::Toggle,
+    Writers::Operators,
+    Access::Private,
+    Kept::WithSite,
+)
+.verb("reject", "rejected")
+.flags(&[Flag::ForModerators])
+.repeats(keeps_out)];
 
 /// What a read does with the trends that staff have rejected.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -24,22 +24,22 @@ use crate::social::tables::files::{self, Reference, Referrer};
 use crate::social::tables::policy::Declared;
 use crate::social::tables::{posts, records};
 use gaggle_base::id::VersionVector;
+use gaggle_base::time::Hlc;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::media::files::{FileHash, MediaFiles, MediaId};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::PostId;
 
-pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Upload, Id, Media, Owner(ANY), Local).verb("upload", "uploaded").flags(&[
-        KeepsHistory,
-        Expires,
-        Incidental,
-    ]),
-    declare(Collection::Redraft, Id, typed::<MediaId>(), Owner(ANY), Local)
-        .verb("redraft", "redrafted")
-        .flags(&[Expires])
-        .admission(only_primary),
-];
+pub(crate) const COLLECTIONS: &[Declaration] =
+    &[
+        declare(Collection::Upload, Id, Media, Owner(ANY), Local, Until(upload_end))
+            .verb("upload", "uploaded")
+            .flags(&[KeepsHistory, Expires, Incidental]),
+        declare(Collection::Redraft, Id, typed::<MediaId>(), Owner(ANY), Local, WithOwner)
+            .verb("redraft", "redrafted")
+            .flags(&[Expires, NoText])
+            .admission(only_primary),
+    ];
 
 impl Reference {
     fn is_upload(&self) -> bool {
@@ -72,6 +72,12 @@ impl Reference {
 /// Whether an upload has ever had a tombstone.
 fn is_ended(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> bool {
     records::has_had(rows, owner, Collection::Upload, key, &Value::Off)
+}
+
+/// When an upload was attached or removed, or else when it expires.
+fn upload_end(rows: &dyn Rows, _: UserId, last: &Record, written: Hlc) -> Option<Wall> {
+    let lifetime = if last.value == Value::Off { 0 } else { micros(limits::UPLOAD_LIFETIME) };
+    dates::of(rows, written).0.checked_add(lifetime).map(Wall)
 }
 
 fn references(rows: &dyn Rows, owner: UserId, id: MediaId) -> Vec<Reference> {

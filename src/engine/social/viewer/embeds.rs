@@ -7,6 +7,7 @@ use crate::social::counts::Counter;
 use crate::social::tables::records;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
+use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::poll::{PollView, Vote};
 use gaggle_protocol::model::posts::post::PostId;
@@ -22,6 +23,12 @@ pub(crate) fn is_poll_closed(rows: &dyn Rows, post: &PostId) -> bool {
     records::has_owner(rows, Collection::PollEnd, &RecordKey::Post(post.clone()))
 }
 
+/// When the server of a remote poll has closed it, if that is earlier than its post says.
+pub(crate) fn early_end(rows: &dyn Rows, post: &PostId) -> Option<Wall> {
+    let (_, row) = records::last(rows, post.author, Collection::RemoteTally, &RecordKey::Post(post.clone()))?;
+    row.record.value.get::<RemoteTally>()?.ends
+}
+
 /// Counts the votes of active accounts for the current options.
 pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId, view: &mut PollView) {
     let (voters, counts) = counter.votes(post, &view.poll);
@@ -29,7 +36,8 @@ pub(super) fn count_votes(rows: &dyn Rows, counter: &Counter<'_>, post: &PostId,
     view.votes = counts.iter().sum();
     view.closed = is_poll_closed(rows, post);
     view.counts = (view.closed || !view.poll.hide_totals).then_some(counts);
-    if let Some(RemoteTally { counts, voters }) = remote_tally(rows, post, view) {
+    if let Some(RemoteTally { counts, voters, ends }) = remote_tally(rows, post, view) {
+        view.ends = ends.map_or(view.ends, |early| early.min(view.ends));
         view.voters = voters;
         view.votes = counts.iter().fold(0, |sum, count| count.saturating_add(sum));
         view.counts = Some(counts);

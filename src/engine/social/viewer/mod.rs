@@ -31,6 +31,7 @@ pub(crate) use access::{Viewer, unknown_post};
 pub(crate) use admitted::Admitted;
 pub(crate) use interests::Interests;
 pub(crate) use outsiders::web_visibility;
+pub(crate) use previews::Linked;
 pub(crate) use reader::{Filter, Reader};
 pub(crate) use render::Renderer;
 pub(crate) use rendered::Rendered;

@@ -4,11 +4,13 @@
 //! its form and by its account's name. At worst, a namesake's post on another Gaggle loses its preview.
 
 use super::access::Viewer;
+use super::admitted::Admitted;
 use crate::replica::rows;
 use crate::social::tables::item::Item;
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::view::View;
 use crate::social::tables::{by_time, names, posts, remote};
+use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::former::Alias;
 use gaggle_protocol::model::payload::Kind;
@@ -62,11 +64,20 @@ fn post_of(view: View<'_>, item: &Item) -> Option<PostId> {
     Some(post)
 }
 
+/// The account of another server whose post a link leads to.
+fn remote_author(view: View<'_>, url: &str) -> Option<UserId> {
+    let (host, rest) = url.split_once("://")?.1.split_once("/@")?;
+    names::resolve_name(view.rows, &format!("{}@{host}", rest.split_once('/')?.0))
+}
+
 impl Viewer<'_> {
     /// Whether the viewer may see the preview of a link.
     pub(crate) fn may_see_preview(&self, url: &str) -> bool {
         match Linked::of(self.view, url) {
-            None => true,
+            None => {
+                self.admitted() != Admitted::Anonymous
+                    || remote_author(self.view, url).is_none_or(|one| self.admits_author(one))
+            }
             Some(Linked::Post(post)) => self.check_readable(&post).is_ok(),
             Some(Linked::Gone) => false,
         }

@@ -17,10 +17,10 @@ use crate::social::declaration::prelude::*;
 use gaggle_protocol::model::users::wave::{Member, Wave};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
-    declare(Collection::Wave, Id, typed::<Wave>(), Operators, Cluster),
-    declare(Collection::WavePart, Id, typed::<Vec<Member>>(), Operators, Cluster),
-    declare(Collection::WaveDismissal, Id, Toggle, Operators, Local)
+    declare(Collection::Wave, Id, typed::<Wave>(), Operators, Cluster, Always(MODERATION)).flags(&[NoText]),
+    declare(Collection::WavePart, Id, typed::<Vec<Member>>(), Operators, Cluster, Always(MODERATION)).flags(&[NoText]),
+    declare(Collection::WaveDismissal, Id, Toggle, Operators, Local, Always(MODERATION))
         .verb("dismiss", "dismissed")
         .flags(&[ForModerators]),
-    declare(Collection::HoldingWaves, Own, Toggle, Operators, Cluster),
+    declare(Collection::HoldingWaves, Own, Toggle, Operators, Cluster, WithSite),
 ];

@@ -63,6 +63,7 @@ fn actor() -> RemoteActor {
 
 fn profile() -> Profile {
     let remote = RemoteProfile {
+        updated: None,
         delivered: None,
         uri: "u".into(),
         url: Some("l".into()),
@@ -94,7 +95,7 @@ fn outgoing() -> Outgoing {
 }
 
 fn tally() -> RemoteTally {
-    RemoteTally { counts: vec![1, 2], voters: 3 }
+    RemoteTally { counts: vec![1, 2], voters: 3, ends: None }
 }
 
 fn posts() -> Vec<Sample> {
@@ -143,6 +144,7 @@ fn posts() -> Vec<Sample> {
 
 fn records() -> Vec<Sample> {
     let rule = DomainRule {
+        is_obfuscated: None,
         domain: "d".into(),
         severity: Severity::Silence,
         rejects_media: true,

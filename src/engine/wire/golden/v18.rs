@@ -2,17 +2,22 @@
 
 use super::tagged::post_id;
 use super::{check, sample};
-use gaggle_base::build;
-use gaggle_base::time::Hlc;
+use crate::replica::cutoff;
+use crate::replica::payload::Payload as _;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::federation::ActorDraft;
-use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::federation::{ActorDraft, DomainRule, Severity};
+use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::model::remote::RemoteActor;
+use gaggle_protocol::model::remote::{FederatedView, RemoteActor, RemoteProfile, RemoteTally};
 use gaggle_protocol::model::requests::command::{Action, PostRef};
 use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 use gaggle_protocol::model::requests::query::{Scope, Timeline};
 use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::users::account::Relationship;
 use gaggle_protocol::model::users::preferences::WebVisibility;
 
 #[test]
@@ -36,4 +41,36 @@ fn audiences_have_their_golden_bytes() {
         sample("ActorDraft", Value::of(&actor)),
     ];
     check("wire-18-audiences.txt", samples);
+}
+
+#[test]
+fn ended_records_and_late_updates_have_their_golden_bytes() {
+    let PostId { author, request } = post_id();
+    let mut samples = Vec::new();
+    for (name, scope) in [("User", cutoff::Scope::User(author)), ("Request", cutoff::Scope::Request(author, request))] {
+        assert_eq!(Payload::cutoff(&scope).since(), limits::VERSION_18);
+        samples.push(sample(&format!("Cutoff.{name}"), Payload::cutoff(&scope)));
+        samples.push(sample(&format!("Cutoff.{name}.owner"), scope.owner()));
+    }
+
+    let date = Some(Wall(2));
+    let yes = Some(true);
+    let rule = DomainRule {
+        domain: "d".into(),
+        severity: Severity::Suspend,
+        rejects_media: false,
+        rejects_reports: false,
+        public_comment: String::new(),
+        private_comment: String::new(),
+        is_obfuscated: yes,
+    };
+    samples.extend([
+        sample("RefetchAccount", Value::of(&Task::RefetchAccount(author, Wall(2)))),
+        sample("RemoteTally", Value::of(&RemoteTally { ends: date, ..RemoteTally::default() })),
+        sample("RemoteProfile", Value::of(&RemoteProfile { updated: date, ..RemoteProfile::default() })),
+        sample("FederatedView", Value::of(&FederatedView { fetched: date, ..FederatedView::default() })),
+        sample("Relationship", Value::of(&build!(Relationship { blocked_by: yes, ..Relationship::default() }))),
+        sample("DomainRule", Value::of(&rule)),
+    ]);
+    check("wire-18-endings.txt", samples);
 }

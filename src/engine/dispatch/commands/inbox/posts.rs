@@ -10,8 +10,10 @@ use crate::social::counts::Counter;
 use crate::social::federation::expiry;
 use crate::social::federation::versions::Incoming;
 use crate::social::tables::{names, posts, remote};
+use crate::social::viewer::embeds;
 use crate::social::{dates, polls};
 use gaggle_base::build;
+use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -107,6 +109,7 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
     };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
     plan.omitted.push(id.request.clone());
+    let mut is_repeat = false;
     // An edit may be all that is left of a post that has expired.
     if posts::request(rows, &id).is_none_or(|row| row.entries.is_empty() && !row.is_deleted()) {
         let poll = poll(draft, draft.backdated.unwrap_or(sender.now));
@@ -138,6 +141,7 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
         if let Some(version) = stored.remote.and_then(|stored| incoming.successor_of(&stored)) {
             edit(plan, poll(draft, at.hlc.wall()), federated(version, stored.fetched));
         } else {
+            is_repeat = true;
             if let Some(id) = incoming.marker_id() {
                 plan.push_as(id, marker(sender.user), Condition::UnlessDone);
             }
@@ -147,21 +151,33 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
     } else {
         return remove_parts(plan, draft.post.body.parts.iter().copied());
     }
-    store_tally(sender, plan, incoming);
+    store_tally(sender, plan, incoming, is_repeat.then(|| early_end(incoming)).flatten());
 }
 
-/// Stores the results of a poll, unless they are older than the stored ones.
-fn store_tally(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
+/// The early end of a stored poll, once a message has arrived that is no edit. Only an edit can open it again.
+fn early_end(Incoming { rows, post, draft }: Incoming<'_>) -> Option<Wall> {
+    let (_, stored) = polls::find(rows, post).filter(|_| meta::version(rows) >= capability::LATE_UPDATES)?;
+    // A post stores its duration in whole seconds.
+    let stated = draft.poll.as_ref()?.1.filter(|end| end.0.saturating_add(1_000_000) < stored.0);
+    stated.or_else(|| embeds::early_end(rows, post))
+}
+
+/// Stores the results and the early end of a poll, unless they are older than the stored ones.
+fn store_tally(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>, ends: Option<Wall>) {
     let Incoming { rows, post, draft } = incoming;
     let Some((.., tally)) = &draft.poll else { return };
+    let tally = &RemoteTally { ends, ..tally.clone() };
     let stored = sender.view.value(sender.user, Collection::RemoteTally, &RecordKey::Post(post.clone()));
     if let Some(before) = stored.get::<RemoteTally>() {
         let votes = |tally: &RemoteTally| tally.counts.iter().copied().map(u64::from).sum::<u64>();
         let is_retry = matches!(draft.state, Some((_, Arrival::Create)));
         let is_doubtful = is_retry || incoming.may_predate(Collection::RemoteTally, sender.now);
+        let has_news = votes(tally) > votes(&before) || ends != before.ends;
         let version = remote::federated(rows, post).and_then(|federated| federated.remote);
-        let is_older = |version| incoming.is_older_than(&version) || (is_doubtful && votes(tally) <= votes(&before));
-        if before == *tally || version.is_some_and(is_older) {
+        let is_older = |version| incoming.is_older_than(&version) || (is_doubtful && !has_news);
+        // The results of a poll that has closed early are final, whatever a late message from before says.
+        let is_late = before.ends.is_some() && !has_news;
+        if before == *tally || is_late || version.is_some_and(is_older) {
             return;
         }
     }

@@ -20,7 +20,6 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Query, Scope, StreamKind};
 use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
-use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::FollowState;
 
 pub(super) fn upgraded() -> Host {
@@ -93,15 +92,6 @@ fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
     assert_eq!(writes.map(|(collection, words)| set(collection, words)), [1, 0, 1, 0]);
     let stored = [Collection::About, Collection::DisplayName].map(|of| value(&host, ANN, of, &RecordKey::Own));
     assert_eq!(stored, [text("1"), text("3")]);
-}
-
-#[test]
-fn a_secret_gets_an_id_that_compaction_can_remove() {
-    let mut host = upgraded();
-    let keyed = build!(ActTerms { is_keyed: true, ..ActTerms::default() });
-    act(&mut host, "a", keyed, Operation::set_own(Collection::Totp, Value::of(&Totp::new(vec![7; 20])))).unwrap();
-    let (_, row) = View::of_all(&host.rows).record(user(ANN), Collection::Totp, &RecordKey::Own).unwrap();
-    assert!(row.cause.request.uuid().is_some());
 }
 
 #[test]

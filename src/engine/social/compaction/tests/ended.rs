@@ -40,6 +40,7 @@ fn a_cancelled_draft_leaves_after_six_days_whatever_its_id_and_no_late_copy_brin
 
         host.wall.0 += 2_000_000;
         compact_after(&mut host, 0);
+        purge_after(&mut host, 0);
         assert!(!has_draft(&host), "{id}");
         assert_eq!(schedule(&mut host).unwrap_err().code, ErrorCode::BadRequest);
         host.write(Write::Snapshot(snapshot_of(&late)));

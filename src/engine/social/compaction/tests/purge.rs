@@ -6,14 +6,8 @@ use crate::social::posts::deleted;
 use crate::social::viewer::Viewer;
 
 /// Runs a purge some days later. Returns whether any row still has the text.
-fn has_text_after(host: &mut Host, days: u64) -> bool {
-    host.wall.0 += days * DAY;
-    let mut outcome = WriteOutcome::Compacting(CompactionStep::first_of_purge(host.wall, host.store_state().vector));
-    while let WriteOutcome::Compacting(step) = outcome {
-        let before = host.rows.count(Table::Log);
-        outcome = host.write(Write::Compact(step));
-        assert!(before - host.rows.count(Table::Log) <= limits::CUT_ENTRIES_MAX);
-    }
+pub(super) fn has_text_after(host: &mut Host, days: u64) -> bool {
+    purge_after(host, days);
     let mut is_found = false;
     for table in Table::ALL {
         host.rows.ascend(table, &[], &[], &mut |key, row| {

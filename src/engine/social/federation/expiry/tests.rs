@@ -125,7 +125,7 @@ fn traffic(host: &mut Host, own: &PostId, round: usize) {
     host.store_with(EVE, EVE.note(&path("long"), "long"), &EVE.content(&path("long"), &"x".repeat(9_000)));
     for voters in 0..3 {
         let poll = Poll::new(&["yes".into(), "no".into()], 600);
-        let tally = RemoteTally { counts: vec![voters, 0], voters };
+        let tally = RemoteTally { counts: vec![voters, 0], voters, ends: None };
         host.store(EVE, &path("poll"), |draft| draft.poll = Some((poll, None, tally)));
     }
     host.store(EVE, &path("deleted"), |_| {});
