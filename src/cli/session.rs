@@ -340,10 +340,10 @@ impl Session {
         mut op: Operation,
         ack: Option<AckLevel>,
     ) -> Result<Acknowledged, Failure> {
-        self.shorten_names(&mut op);
+        self.shorten_names(&mut op).await;
         self.fetch_accounts(&op).await?;
         // A gateway may just have named the domain of the handles.
-        self.shorten_names(&mut op);
+        self.shorten_names(&mut op).await;
         let long = long_texts(&op);
         let result = self.write_with(Retry::ById, id, op, ack).await;
         // A text over the site's limit is a mistake in the command, and has that exit status.
@@ -358,7 +358,7 @@ impl Session {
 
     /// Writes with a new request id, for commands that have no `--id` because they are safe to repeat.
     pub(crate) async fn write_anew(&self, mut op: Operation, ack: Option<AckLevel>) -> Result<Acknowledged, Failure> {
-        self.shorten_names(&mut op);
+        self.shorten_names(&mut op).await;
         self.write_with(Retry::Anew, self.new_id(), op, ack).await
     }
 

@@ -142,6 +142,8 @@ pub struct Actor {
     pub moved_to: Option<Url>,
     /// When it was created.
     pub published: Option<u64>,
+    /// When it was last changed.
+    pub updated: Option<u64>,
 }
 
 /// A key that verifies an actor's requests.

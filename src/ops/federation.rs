@@ -129,8 +129,8 @@ pub struct Imported {
     pub unchanged: usize,
     /// The domain of each row that was not used, and the reason.
     pub skipped: Vec<(String, String)>,
-    /// The domains that were blocked more strictly before, by their own rule or that of a parent.
-    pub weakened: Vec<String>,
+    /// The domains that stay blocked more strictly than the list says, by their own rule or that of a parent.
+    pub kept: Vec<String>,
     /// The titles of the columns that were not understood.
     pub ignored_columns: Vec<String>,
 }
@@ -156,6 +156,7 @@ impl Rules {
             rejects_reports: kept.is_some_and(|rule| rule.rejects_reports),
             public_comment: kept.map(|rule| rule.public_comment.clone()).unwrap_or_default(),
             private_comment: kept.map(|rule| rule.private_comment.clone()).unwrap_or_default(),
+            is_obfuscated: kept.and_then(|rule| rule.is_obfuscated),
         }
     }
 
@@ -188,7 +189,7 @@ impl Rules {
         Ok(client.moderate(vec![Event::new(&action).detail(domain)], vec![write(domain, rule)]).await?)
     }
 
-    /// Adds the rules of a block list. It removes none, and leaves allowed domains alone.
+    /// Adds the rules of a block list. It weakens none, and leaves allowed domains alone.
     pub async fn import(&self, client: &Client, list: &str) -> Result<Imported, Error> {
         let list = domain_list::parse(list.as_bytes());
         if let Some(problem) = list.problem() {
@@ -205,9 +206,14 @@ impl Rules {
                 continue;
             }
             let rule = self.rule_of(block);
-            if before.or_else(|| self.inherited(domain)).is_some_and(|applied| rule.is_milder_than(applied)) {
-                imported.weakened.push(domain.clone());
+            let applied = before.or_else(|| self.inherited(domain));
+            if applied.is_some_and(|applied| rule.is_milder_than(applied)) {
+                imported.kept.push(domain.clone());
             }
+            let Some(rule) = rule.imported_over(applied) else {
+                imported.unchanged += 1;
+                continue;
+            };
             match before {
                 Some(before) if *before == rule => imported.unchanged += 1,
                 Some(_) => imported.changed += 1,
@@ -246,6 +252,7 @@ impl Rules {
             rejects_media: block.reject_media,
             rejects_reports: block.reject_reports,
             public_comment: block.public_comment.chars().take(COMMENT_CHARS_MAX).collect(),
+            is_obfuscated: block.obfuscate.then_some(true),
             ..self.with_severity(&block.domain, severity)
         }
     }

@@ -12,6 +12,7 @@ use crate::federation::{self, State};
 use crate::topology_file::TopologyFile;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits::DISK_RESERVE;
+use gaggle_base::topology::BackupConfig;
 use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
 use gaggle_base::topology::{BackupTarget, BucketConfig};
 use gaggle_client::v2::Client;
@@ -114,6 +115,7 @@ impl<'a> Proposal<'a> {
             });
         }
         found.dedup();
+        found.extend(self.unencrypted_backups());
         found.extend(self.bucket_problem().await?);
         found.extend(self.abandoned_url().await?);
         found.extend(self.ignored_handle_domain().await?);
@@ -134,6 +136,19 @@ impl<'a> Proposal<'a> {
             Some(client) => federation::pinned_url(client).await,
             None => Ok(self.before.settings.federation.as_ref().map(|federation| federation.url.clone())),
         }
+    }
+
+    /// Backups have all direct messages and keys, so a bucket must not get them in the clear unless the operator says so.
+    fn unencrypted_backups(&self) -> Option<String> {
+        let exposed = |resolved: &Resolved| match resolved.settings.backup.as_ref()? {
+            BackupConfig { to: BackupTarget::Bucket(bucket), encrypt_to: None, .. } => Some(bucket.name.clone()),
+            BackupConfig { .. } => None,
+        };
+        let name = exposed(&self.after).filter(|name| exposed(&self.before).as_ref() != Some(name))?;
+        Some(format!(
+            "without backup.encrypt_to, the bucket {name} gets unencrypted backups, with all direct messages, two-factor \
+             secrets and keys"
+        ))
     }
 
     async fn abandoned_url(&self) -> Result<Option<String>, Error> {

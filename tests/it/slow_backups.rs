@@ -64,7 +64,7 @@ async fn back_up_slowly(free_mib: u64, needed_mib: u64) -> Option<String> {
     let ballast = cluster.fill_disk("lenss3", free_mib << 20);
     let key = cluster.path("key").display().to_string();
     std::fs::write(&key, "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=right").unwrap();
-    let set = cluster.gaggle(&["config", "set", "backup.to", &url, "backup.s3_credentials", &key]).await;
+    let set = cluster.gaggle(&["config", "set", "backup.to", &url, "backup.s3_credentials", &key, "--yes"]).await;
     assert_eq!(set.status, Some(0), "{set:?}");
     tokio::time::timeout(PATIENCE, stalled.cancelled()).await.unwrap();
 

@@ -404,7 +404,8 @@ def check_slow_backup(site):
         media = json.loads(run(None, *curl, *form, f"https://{NAME}/api/v1/media"))
         site.request(MACHINES["a"], "/api/v1/statuses", {"media_ids": [media["id"]]})
     run("a", *"tc qdisc add dev eth0 root tbf rate 1mbit burst 16kb latency 200ms".split())
-    site.gaggle("a", "config", "set", "backup.to", f"{S3}/backups", "backup.s3_credentials", f"{folder}/s3.env")
+    bucket = ["backup.to", f"{S3}/backups", "backup.s3_credentials", f"{folder}/s3.env"]
+    site.gaggle("a", "config", "set", *bucket, "--yes")
     began = time.monotonic()
     # The link cannot be done sooner.
     time.sleep(80)

@@ -2,13 +2,21 @@
 
 use super::Session;
 use gaggle_base::id::PostText;
-use gaggle_client::text::{Format, shorten_local_mentions};
+use gaggle_client::text::{Format, remote_mentions, shorten_local_mentions};
 use gaggle_client::v2::{Operation, RecordKey};
 use gaggle_federation::discovery::Handle;
 
 impl Session {
     /// An account's name as the cluster spells it: without the domain if that is this site's, and otherwise in lowercase.
-    pub(crate) fn local_name(&self, name: &str) -> String {
+    pub(crate) async fn local_name(&self, name: &str) -> String {
+        if Handle::parse(name).is_some_and(|handle| !self.is_local(&handle.domain)) {
+            self.learn_handle_domain().await;
+        }
+        self.known_name(name)
+    }
+
+    /// [`Self::local_name`], by the domains that the session knows already.
+    pub(super) fn known_name(&self, name: &str) -> String {
         let local = name.trim_start_matches('@').split_once('@').filter(|(_, domain)| self.is_local(domain));
         match local {
             Some((name, _)) => name.to_owned(),
@@ -17,12 +25,16 @@ impl Session {
     }
 
     /// A text without this site's domain in its mentions.
-    pub(crate) fn local_text(&self, text: &str) -> String {
+    pub(crate) async fn local_text(&self, text: &str) -> String {
+        if !remote_mentions(text).is_empty() {
+            self.learn_handle_domain().await;
+        }
         shorten_local_mentions(text, |domain| self.is_local(domain))
     }
 
-    /// Shortens the mentions in a post or edit, or the name of the account that a write concerns.
-    pub(super) fn shorten_names(&self, op: &mut Operation) {
+    /// Shortens the mentions in a post or edit, or the name of the account that a write concerns. It does not wait for a
+    /// post, which a later one would otherwise overtake.
+    pub(super) async fn shorten_names(&self, op: &mut Operation) {
         let shorten = |text: &mut PostText, format: Format| {
             if let Ok(short) = PostText::stored(format.shorten_local_mentions(text.as_str(), |one| self.is_local(one)))
             {
@@ -37,10 +49,10 @@ impl Session {
             }
             Operation::Record(record) => {
                 if let RecordKey::Account(name) = &mut record.key {
-                    *name = self.local_name(name);
+                    *name = self.local_name(name).await;
                 }
             }
-            Operation::RemoveFollower(name) => *name = self.local_name(name),
+            Operation::RemoveFollower(name) => *name = self.local_name(name).await,
             Operation::Register(_) | Operation::Dated(_) | _ => {}
         }
     }

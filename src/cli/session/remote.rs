@@ -33,11 +33,11 @@ enum Federates {
 impl Session {
     /// The name by which the cluster knows an account. A remote one is fetched if necessary.
     pub(crate) async fn account_name(&self, name: &str) -> Result<String, Failure> {
-        let name = self.local_name(name);
+        let name = self.known_name(name);
         if Handle::parse(&name).is_some() && !self.is_stored(&name).await? {
             self.fetch_all(std::slice::from_ref(&name), self.federates().await).await.into_iter().try_for_each(Err)?;
         }
-        Ok(self.local_name(&name))
+        Ok(self.known_name(&name))
     }
 
     /// Whether a mention of this name or handle may address an account.
@@ -88,7 +88,7 @@ impl Session {
             let found = login.resolve(address).await?;
             return Ok(self.wait_for_post(&found).await?.map(Object::Post));
         }
-        let handle = self.local_name(address);
+        let handle = self.known_name(address);
         if !self.is_stored(&handle).await? {
             self.wait_for_account(&handle, &login.resolve(&handle).await?).await?;
         }
@@ -143,11 +143,14 @@ impl Session {
     async fn fetch_recipients(&self, post: &NewPost) -> Result<(), Failure> {
         let handles = post.to.iter().filter(|name| Handle::parse(name).is_some()).cloned().collect();
         self.fetch_missing(handles).await?.0.into_iter().try_for_each(Err)?;
-        let handles = if post.extent() == Extent::Members {
-            Vec::new()
-        } else {
-            mentions(post.text.as_str(), Format::of(post.is_markdown))
-        };
+        let handles = mentions(post.text.as_str(), Format::of(post.is_markdown));
+        if post.extent() == Extent::Members {
+            // It reaches no other server, but may mention a member by the site's own domain.
+            if !handles.is_empty() {
+                self.learn_handle_domain().await;
+            }
+            return Ok(());
+        }
         let (missing, federates) = self.fetch_missing(handles).await?;
         // On a site that does not federate, a handle is only text.
         let Some(first) = missing.first().filter(|_| federates != Federates::No) else { return Ok(()) };
@@ -196,7 +199,7 @@ impl Session {
     /// Fetches accounts by their lowercase handles. Returns a failure for each that is not found.
     async fn fetch_all(&self, handles: &[String], federates: Federates) -> Vec<Failure> {
         // Only now may a gateway have named the domain of the site's own handles.
-        let handles = &Vec::from_iter(handles.iter().filter(|handle| self.local_name(handle).contains('@')).cloned());
+        let handles = &Vec::from_iter(handles.iter().filter(|handle| self.known_name(handle).contains('@')).cloned());
         if handles.is_empty() {
             return Vec::new();
         }
@@ -217,7 +220,8 @@ impl Session {
     /// Waits until the session's host has the account that a gateway has found.
     async fn wait_for_account(&self, handle: &str, found: &Json) -> Result<(), Failure> {
         // A search also returns accounts that only have a similar name.
-        for _ in 0..if found["accounts"][0]["acct"] == handle { LOOKUPS } else { 0 } {
+        let is_meant = found["accounts"][0]["acct"].as_str().is_some_and(|acct| acct.to_lowercase() == handle);
+        for _ in 0..if is_meant { LOOKUPS } else { 0 } {
             if self.is_visible(handle).await? {
                 return Ok(());
             }
@@ -236,6 +240,13 @@ impl Session {
             })
         };
         login.close(Ok(texts.iter().zip(results).map(explain).collect())).await
+    }
+
+    /// Asks a gateway for the domain of the site's handles, unless that is known.
+    pub(super) async fn learn_handle_domain(&self) {
+        if self.0.handle_domain.get().is_none() {
+            self.federates().await;
+        }
     }
 
     async fn federates(&self) -> Federates {

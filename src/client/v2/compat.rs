@@ -28,7 +28,7 @@ use gaggle_protocol::model::requests::query::Timeline;
 use gaggle_protocol::model::requests::response::PostView;
 use gaggle_protocol::model::users::access::InviteTerms;
 use gaggle_protocol::planner;
-use gaggle_protocol::planner::plan::{Facts, Plan, Step, Target};
+use gaggle_protocol::planner::plan::{Condition, Facts, Plan, Step, Target};
 use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::Written;
 use gaggle_protocol::wire::health::VERSION_GAUGE;
@@ -126,6 +126,12 @@ pub(super) async fn perform(
     }
     loop {
         let mut plan = with_facts(client, |facts| planner::plan(facts, &id, &action)).await?;
+        // That primary does not end the follow by itself, and cannot look up a boost.
+        if let Action::Block(name) = &action {
+            plan.push_derived(Operation::RemoveFollower(name.clone()), Condition::UnlessDone);
+        } else if let Action::Boost(post, ..) = &action {
+            plan.outcome.query = Some(post.query());
+        }
         match send_steps(client, &mut plan, ack).await {
             Err(ClientError::Refused(error)) if error.code.may_need_upgrade() && simplify(&mut action) => {}
             // The caller repeats the command, not its step.
@@ -275,8 +281,8 @@ impl Fetched {
                 self.records.push(Record::from_parts(collection, RecordKey::Account(name), value));
             }
             Lookup::Record(collection, key) => {
-                let value = client.read(reads::records::value(collection, key.clone())).await?;
-                self.records.push(Record::from_parts(collection, key, value));
+                let value = if_upgraded(client.read(reads::records::value(collection, key.clone())).await)?;
+                self.records.push(Record::from_parts(collection, key, value.unwrap_or(Value::Off)));
             }
             Lookup::OwnPosts => {
                 let name = client.profile(None).await?.name;

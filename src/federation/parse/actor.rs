@@ -52,6 +52,7 @@ pub(super) fn parse(value: &Value) -> Result<Document, ParseError> {
         also_known_as: value.links("alsoKnownAs").take(ALIASES_MAX).collect(),
         moved_to: value.link("movedTo"),
         published: value.time("published"),
+        updated: value.time("updated"),
         id,
     })))
 }

@@ -33,6 +33,9 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
         findings.push(bad(CHECK, message, "it is for tests; run `gaggle config unset federation.allow_http`"));
     }
     match read_pinned(file).await {
+        Ok(Some(site)) if site.takeover.as_ref().is_some_and(|takeover| takeover.finished.is_none()) => {
+            findings.push(good(CHECK, "skipped until the takeover has finished"));
+        }
         Ok(Some(site)) => {
             let pinned = &site.url;
             if *pinned != config.url {

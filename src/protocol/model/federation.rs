@@ -134,6 +134,9 @@ pub struct DomainRule {
     pub public_comment: String,
     #[n(5)]
     pub private_comment: String,
+    /// `Some(true)` if the published list shows only a part of the domain. Since cluster version 18.
+    #[n(6)]
+    pub is_obfuscated: Option<bool>,
 }
 
 impl DomainRule {
@@ -149,6 +152,42 @@ impl DomainRule {
         let accepts_more =
             (other.rejects_media && !self.rejects_media) || (other.rejects_reports && !self.rejects_reports);
         self.severity < other.severity || (self.severity != Severity::Suspend && accepts_more)
+    }
+
+    /// What an import stores for this row of a block list, given the rule that applies to its domain. A list never
+    /// weakens a rule, so a row below a parent gets that parent's measures, and is not stored unless it adds one.
+    pub fn imported_over(self, applied: Option<&Self>) -> Option<Self> {
+        match applied {
+            Some(own) if own.domain == self.domain => Some(Self {
+                severity: self.severity.max(own.severity),
+                rejects_media: self.rejects_media || own.rejects_media,
+                rejects_reports: self.rejects_reports || own.rejects_reports,
+                public_comment: if self.public_comment.is_empty() {
+                    own.public_comment.clone()
+                } else {
+                    self.public_comment
+                },
+                is_obfuscated: self.is_obfuscated.or(own.is_obfuscated),
+                ..own.clone()
+            }),
+            Some(parent) if self.is_milder_than(parent) && !parent.is_milder_than(&self) => None,
+            Some(parent) => Some(Self {
+                severity: self.severity.max(parent.severity),
+                rejects_media: self.rejects_media || parent.rejects_media,
+                rejects_reports: self.rejects_reports || parent.rejects_reports,
+                is_obfuscated: self.is_obfuscated.or(parent.is_obfuscated),
+                ..self
+            }),
+            None => Some(self),
+        }
+    }
+
+    /// The domain as visitors may read it. An obfuscated one keeps its dots, and a quarter of its letters at each end.
+    pub fn published_domain(&self) -> String {
+        let length = self.domain.len();
+        let hidden = length / 4..length - length / 4;
+        let is_hidden = |at, char| self.is_obfuscated.is_some() && char != '.' && hidden.contains(&at);
+        self.domain.char_indices().map(|(at, char)| if is_hidden(at, char) { '*' } else { char }).collect()
     }
 }
 
@@ -636,4 +675,26 @@ pub enum SanctionState {
     ByDomain,
     #[n(2)]
     ByModerator,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_imported_row_adds_its_measures_to_those_of_its_parent() {
+        let rule = |domain: &str, severity, rejects_media| DomainRule {
+            domain: domain.to_owned(),
+            severity,
+            rejects_media,
+            rejects_reports: false,
+            public_comment: String::new(),
+            private_comment: String::new(),
+            is_obfuscated: None,
+        };
+        let row = rule("spam.far.test", Severity::Silence, false);
+        let over = |severity| row.clone().imported_over(Some(&rule("far.test", severity, true)));
+        assert_eq!(over(Severity::Noop), Some(rule("spam.far.test", Severity::Silence, true)));
+        assert_eq!([Severity::Silence, Severity::Suspend].map(over), [None, None]);
+    }
 }

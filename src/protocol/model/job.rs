@@ -73,9 +73,12 @@ pub enum Task {
     /// Finds the animations among the videos of a remote post, as of its edit with this timestamp. Since cluster version 17.
     #[n(188)]
     FindLoops(#[n(0)] PostId, #[n(1)] Hlc),
+    /// Fetches a remote account at a time when its server's cache has expired. Since cluster version 18.
+    #[n(189)]
+    RefetchAccount(#[n(0)] UserId, #[n(1)] Wall),
 }
 
-/// What an e-mail to a user says. A job's record is never erased, so it holds no address.
+/// What an e-mail to a user says. It holds no address, because a job's record can outlast its account.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum Letter {
@@ -131,7 +134,7 @@ impl Task {
             // After an upgrade, the scan passes decisions and changes of long ago.
             Self::Letter(_, _, letter) => !matches!(letter, Letter::Text(..)),
             Self::AnnounceSeverance(_) => false,
-            Self::AutoDelete(..) | Self::Refetch(..) | Self::FindLoops(..) => true,
+            Self::AutoDelete(..) | Self::Refetch(..) | Self::RefetchAccount(..) | Self::FindLoops(..) => true,
             Self::Push(..) | Self::Preview(..) | Self::Alert(..) | Self::PushStaff(..) => true,
         }
     }

@@ -196,6 +196,9 @@ impl Record {
     /// The cluster version since which every process understands it.
     #[doc(hidden)]
     pub fn since(&self) -> u16 {
+        if self.needs_version_18() {
+            return limits::VERSION_18;
+        }
         if self.needs_version_17() {
             return limits::VERSION_17;
         }
@@ -214,6 +217,19 @@ impl Record {
             return limits::VERSION_6;
         }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.since() }
+    }
+
+    /// Whether a process before version 18 rejects its value.
+    fn needs_version_18(&self) -> bool {
+        match (&self.value, self.collection) {
+            (Value::Typed(_), Collection::DomainRule) => {
+                self.value.get().is_some_and(|rule: super::federation::DomainRule| rule.is_obfuscated.is_some())
+            }
+            (Value::Typed(_), Collection::RemoteTally) => {
+                self.value.get().is_some_and(|tally: super::remote::RemoteTally| tally.ends.is_some())
+            }
+            (_, _) => false,
+        }
     }
 
     /// Whether a process before version 17 rejects its value. Admission holds profile texts to that version's limits.

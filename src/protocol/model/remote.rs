@@ -266,6 +266,9 @@ pub struct RemoteTally {
     pub counts: Vec<u32>,
     #[n(1)]
     pub voters: u32,
+    /// When it ends, if its server has closed it earlier than the post says. Since cluster version 18.
+    #[n(2)]
+    pub ends: Option<Wall>,
 }
 
 /// What delivery and the check of signatures need to know of a remote account.
@@ -351,6 +354,9 @@ pub struct RemoteProfile {
     /// When an activity has last changed it. See [`fetch_may_predate`].
     #[n(18)]
     pub delivered: Option<Wall>,
+    /// The date of this version by its server's clock, if that is known.
+    #[n(19)]
+    pub updated: Option<Wall>,
 }
 
 impl RemoteProfile {
@@ -396,6 +402,9 @@ pub struct FederatedView {
     /// See [`RemotePost::updated`].
     #[n(6)]
     pub updated: Option<Wall>,
+    /// See [`Federated::fetched`].
+    #[n(7)]
+    pub fetched: Option<Wall>,
 }
 
 impl FederatedView {

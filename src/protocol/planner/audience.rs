@@ -38,7 +38,7 @@ pub fn may_share(post: Audience, sources: impl IntoIterator<Item = Audience>) ->
         return Err("a post for members only cannot be shared with other servers");
     }
     if sources.into_iter().any(|source| source.extent != Extent::Everywhere) {
-        return Err("this post replies to or quotes one that stays on this site, so it cannot be shared");
+        return Err("this post replies to or quotes one that stays on this site or is gone, so it cannot be shared");
     }
     Ok(())
 }

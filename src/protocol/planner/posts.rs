@@ -81,8 +81,8 @@ fn fix_audience(facts: &mut dyn Facts, post: &mut NewPost, [parent, quoted]: Sou
     post.members_only = (extent == Extent::Members).then_some(true);
     post.local_only = None;
 
-    let policy = post.quote_policy.or(settings::preferences(facts)?.quote_policy);
-    post.quote_policy = policy.filter(|_| !visibility.is_restricted());
+    let policy = post.quote_policy.or(settings::preferences(facts)?.quote_policy).unwrap_or_default();
+    post.quote_policy = Some(policy).filter(|_| !visibility.is_restricted());
     Ok(())
 }
 
@@ -163,7 +163,7 @@ type Sources = [Option<Audience>; 2];
 fn resolve(facts: &mut dyn Facts, plan: &mut Plan, draft: &Draft) -> Result<(NewPost, Sources), Refusal> {
     let mut post = draft.post.clone();
     if let Some(defaults) = draft.defaults {
-        settings::preferences(facts)?.apply(defaults, &mut post);
+        settings::posting_preferences(facts)?.apply(defaults, &mut post);
     }
 
     let parent = draft.parent.as_ref().map(|parent| find(facts, plan, parent)).transpose()?;

@@ -87,6 +87,15 @@ pub(super) fn preferences(facts: &mut dyn Facts) -> Result<Preferences, Refusal>
     Ok(Preferences::parse(&text(facts, Collection::Preferences)?))
 }
 
+/// The preferences for a new post. A user who has chosen no language for posts writes in that of the interface.
+pub(super) fn posting_preferences(facts: &mut dyn Facts) -> Result<Preferences, Refusal> {
+    let mut preferences = preferences(facts)?;
+    if preferences.presentation().language.is_none() {
+        preferences.language = Some(text(facts, Collection::Locale)?);
+    }
+    Ok(preferences)
+}
+
 fn text(facts: &mut dyn Facts, collection: Collection) -> Result<String, Refusal> {
     Ok(facts.record(collection, RecordKey::Own)?.into_text().map(String::from).unwrap_or_default())
 }

@@ -220,7 +220,9 @@ impl RequestBody {
                 capability::FILTER_UPDATES
             }
             Self::Perform { command, .. } if matches!(*command.0, Action::TakeOver(..)) => capability::TAKEOVER,
-            Self::Perform { command, .. } if matches!(*command.0, Action::Boost(..) | Action::Share(..)) => {
+            Self::Perform { command, .. }
+                if matches!(*command.0, Action::Boost(..) | Action::Share(..) | Action::Block(_)) =>
+            {
                 capability::ONE_AUDIENCE
             }
             Self::Perform { .. } => capability::COMMANDS,

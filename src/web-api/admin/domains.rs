@@ -84,7 +84,7 @@ fn severity_named(name: &str) -> ApiResult<Severity> {
     found.map(|(stored, _)| stored).ok_or_else(|| ApiError::invalid("The severity must be silence, suspend or noop"))
 }
 
-/// The `Admin::DomainBlock` or `Admin::DomainAllow` entity. Gaggle obfuscates no domain.
+/// The `Admin::DomainBlock` or `Admin::DomainAllow` entity.
 fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
     let id = ids::of_user(*key);
     let created_at = time(*written);
@@ -102,7 +102,7 @@ fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
         "reject_reports": rule.rejects_reports,
         "private_comment": comment(&rule.private_comment),
         "public_comment": comment(&rule.public_comment),
-        "obfuscate": false,
+        "obfuscate": rule.is_obfuscated.is_some(),
     })
 }
 
@@ -137,6 +137,7 @@ fn new_rule(domain: String, severity: Severity) -> DomainRule {
         rejects_reports: false,
         public_comment: Default::default(),
         private_comment: Default::default(),
+        is_obfuscated: None,
     }
 }
 
@@ -196,6 +197,7 @@ struct BlockParams {
     reject_reports: Option<bool>,
     private_comment: Verbatim,
     public_comment: Verbatim,
+    obfuscate: Option<bool>,
 }
 
 impl BlockParams {
@@ -214,6 +216,7 @@ impl BlockParams {
             rejects_reports: self.reject_reports.unwrap_or(before.rejects_reports),
             public_comment: comment(self.public_comment, before.public_comment)?,
             private_comment: comment(self.private_comment, before.private_comment)?,
+            is_obfuscated: self.obfuscate.or(before.is_obfuscated).filter(|is_on| *is_on),
         })
     }
 }
@@ -261,7 +264,7 @@ async fn export(Admin(staff): Admin) -> ApiResult {
             reject_media: rule.rejects_media,
             reject_reports: rule.rejects_reports,
             public_comment: rule.public_comment,
-            obfuscate: false,
+            obfuscate: rule.is_obfuscated.is_some(),
         })
     };
     let mut rows: Vec<DomainBlock> = rules(&staff).await?.into_values().filter_map(row).collect();
@@ -280,14 +283,14 @@ struct ImportParams {
     check_after: Option<u32>,
 }
 
-/// Adds and changes blocks, and lifts none. It skips unusable rows, the site's own domain, and allowed domains.
+/// Adds and changes blocks, and weakens none. It skips unusable rows, the site's own domain, and allowed domains.
 async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> ApiResult {
     let list = domain_list::parse(params.csv.as_bytes());
     let known = rules(&staff).await?;
     if let Some(problem) = list.problem() {
         return Err(ApiError::invalid(problem));
     }
-    let mut weakened = Vec::new();
+    let mut kept = Vec::new();
     // Of several rows for a domain, the last one counts.
     let rows: BTreeMap<UserId, DomainBlock> = list.blocks.into_iter().map(|row| (key_of(&row.domain), row)).collect();
     let mut changes = Vec::new();
@@ -306,12 +309,17 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
             rejects_media: row.reject_media,
             rejects_reports: row.reject_reports,
             public_comment: row.public_comment,
-            private_comment: before.map(|before| before.private_comment.clone()).unwrap_or_default(),
+            private_comment: String::new(),
+            is_obfuscated: row.obfuscate.then_some(true),
         };
-        let applied = DomainRule::covering(&rule.domain).find_map(|name| known.get(&key_of(name)));
-        if applied.is_some_and(|applied| rule.is_milder_than(&applied.value)) {
-            weakened.push(rule.domain.clone());
+        let applied = DomainRule::covering(&rule.domain).find_map(|name| Some(&known.get(&key_of(name))?.value));
+        if applied.is_some_and(|applied| rule.is_milder_than(applied)) {
+            kept.push(rule.domain.clone());
         }
+        let Some(rule) = rule.imported_over(applied) else {
+            skipped += 1;
+            continue;
+        };
         added += usize::from(before.is_none());
         changes.extend((before != Some(&rule)).then_some(rule));
     }
@@ -321,7 +329,7 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
         reload(&staff).await?;
     }
     let mut report = json!({"added": added, "changed": changes.len() - added, "skipped": skipped});
-    for (key, names) in [("weakened", weakened), ("ignored_columns", list.ignored_columns)] {
+    for (key, names) in [("kept", kept), ("ignored_columns", list.ignored_columns)] {
         if !names.is_empty() {
             report[key] = names.into();
         }

@@ -6,7 +6,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::personal::AccountOptions;
 use gaggle_client::v2::{Collection, PageOf, PostView, Profile, Query, Related, Timeline, reads};
-use gaggle_web::entities::account::handle;
+use gaggle_web::entities::account::acct;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::former::post_uri;
 use gaggle_web::server::caller::Caller;
@@ -28,8 +28,8 @@ pub(super) const FILES: &[(&str, ListKind)] = &[
 pub(super) async fn csv(caller: &Caller, kind: ListKind) -> ApiResult<Vec<u8>> {
     let domain = domain::own(&caller.gateway, &caller.base);
     let address = |account: &Profile| match account.remote {
-        Some(_) => handle(&account.name),
-        None => format!("{}@{domain}", handle(&account.name)),
+        Some(_) => acct(account),
+        None => format!("{}@{domain}", acct(account)),
     };
     let header = |titles: &[&str]| titles.iter().map(|title| (*title).to_owned()).collect::<Vec<_>>();
     let mut rows: Vec<Vec<String>> = Vec::new();

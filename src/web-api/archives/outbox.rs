@@ -228,7 +228,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let can_quote = match post.details.quote_policy.unwrap_or_default() {
         QuotePolicy::Public if !visibility.is_restricted() => everybody.clone(),
         QuotePolicy::Followers if !visibility.is_restricted() => followers.clone(),
-        _ => json!(actor),
+        QuotePolicy::Public | QuotePolicy::Followers | QuotePolicy::Nobody | _ => json!(actor),
     };
     let (to, cc): (Vec<Value>, Vec<Value>) = match visibility {
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),

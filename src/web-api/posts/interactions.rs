@@ -87,7 +87,7 @@ struct BoostParams {
 async fn boost(User(caller): User, Path(id): Path<String>, Params(params): Params<BoostParams>) -> ApiResult {
     let outcome = perform(&caller, Action::Boost(post_ref(&id)?, read_scope(&caller), params.visibility)).await?;
     let returned = match returned_post(&caller, outcome).await {
-        // An undo has followed the first attempt, or the primary is of the last release.
+        // An undo has followed the first attempt.
         Err(error) if error.is_not_found() => find(&caller.client, &id).await?,
         returned => returned?,
     };

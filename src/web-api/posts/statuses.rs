@@ -172,7 +172,7 @@ impl StatusParams {
         let after = self.visibility.unwrap_or(before);
         let changes_visibility = after != before && after.max(before).is_restricted();
         let changes_members = self.members_only.is_some_and(|wanted| wanted != (extent == Extent::Members));
-        let takes_back = self.is_local_only() && extent == Extent::Everywhere;
+        let takes_back = self.is_local_only() && !post.details.is_local_only();
         if changes_visibility || takes_back || (changes_members && !before.is_restricted()) {
             return Err(ApiError::invalid("An edit cannot change who can see a post. Delete it and post it again"));
         }
@@ -217,9 +217,8 @@ async fn find_mentioned(
     text: PostText,
     format: Format,
     visibility: Visibility,
-    leaves_site: bool,
 ) -> ApiResult<PostText> {
-    if caller.gateway.federation.is_none() || !leaves_site {
+    if caller.gateway.federation.is_none() {
         return Ok(text);
     }
     let mentions = Box::pin(federation::resolve::mentions(&caller.gateway, text.as_str(), format)).await;
@@ -289,9 +288,9 @@ async fn create(
     }
     let format = Format::of(is_markdown.or_else(|| Preferences::of(caller.me().ok()?).markdown));
     let (mut text, warning) = params.text(&caller, format, params.limit(&caller).await, media.len())?;
-    if later.is_some() || has_handles {
+    if members_only.is_none() && (later.is_some() || has_handles) {
         let visibility = params.visibility.unwrap_or(default_visibility(caller.me()?));
-        text = find_mentioned(&caller, text, format, visibility, members_only.is_none()).await?;
+        text = find_mentioned(&caller, text, format, visibility).await?;
     } else if members_only.is_none() {
         // Until a site that has just turned federation on is ready, its posts would stay here.
         Site::when_ready(&caller.gateway).await;
@@ -305,6 +304,7 @@ async fn create(
     let mut post = build!(NewPost {
         app: apps::for_post(&caller.gateway, caller.token.as_ref().filter(|_| later.is_none()).and_then(Token::app))
             .await,
+        local_only: params.is_local_only().then_some(true),
         presentation: params.presentation(warning, params.visibility, Presentation::default())?,
         visibility: params.visibility,
         poll: poll.for_new()?,
@@ -315,8 +315,15 @@ async fn create(
     });
     // The profile is missing only in a cluster whose primaries apply the preferences.
     let defaults = Defaults { sensitive: params.sensitive.is_none() };
-    let is_applied = caller.me().map(|me| Preferences::of(me).apply(defaults, &mut post)).is_ok();
-    let draft = Draft { post, parent, quote: quoted, media, defaults: (!is_applied).then_some(defaults) };
+    let is_planned = caller.me().is_err() || caller.client.supports(capability::ONE_CALL).await?;
+    if !is_planned {
+        let preferences = Preferences::of(caller.me()?);
+        preferences.apply(defaults, &mut post);
+        if post.visibility.is_none() && parent.is_none() && caller.me()?.default_visibility.is_none() {
+            post.visibility = Some(preferences.visibility()).filter(|chosen| *chosen != Visibility::Public);
+        }
+    }
+    let draft = Draft { post, parent, quote: quoted, media, defaults: is_planned.then_some(defaults) };
     if let Some(at) = later {
         perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
         return scheduled::created_by(&caller, &request).await;
@@ -355,7 +362,7 @@ async fn edit(
     let presentation = Some(params.presentation(warning, Some(visibility), before)?.unwrap_or_default());
     let poll = poll.for_edit(&shown)?;
     let leaves_site = shown.details.audience().extent == Extent::Everywhere;
-    let text = find_mentioned(&caller, text, format, Visibility::Public, leaves_site).await?;
+    let text = if leaves_site { find_mentioned(&caller, text, format, Visibility::Public).await? } else { text };
     let change = build!(Change { text: Some(text), is_markdown, presentation, poll, ..Change::default() });
     let revision = Revision::from_parts(post, change);
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
@@ -370,7 +377,7 @@ async fn share(User(caller): User, Path(id): Path<String>) -> ApiResult {
         // The accounts that it mentions get the post only if this site knows them.
         let text = PostText::stored(post.source().to_owned());
         if let Ok(text) = text {
-            find_mentioned(&caller, text, post.format(), Visibility::Public, true).await?;
+            find_mentioned(&caller, text, post.format(), Visibility::Public).await?;
         }
     }
 

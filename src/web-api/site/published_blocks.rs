@@ -30,7 +30,7 @@ fn entity(rule: &DomainRule) -> Option<Value> {
     let names = [(Severity::Silence, "silence"), (Severity::Suspend, "suspend")];
     let (_, severity) = names.into_iter().find(|(severity, _)| *severity == rule.severity)?;
     Some(json!({
-        "domain": rule.domain,
+        "domain": rule.published_domain(),
         "digest": HEXLOWER.encode(digest(&SHA256, rule.domain.as_bytes()).as_ref()),
         "severity": severity,
         "comment": Some(&rule.public_comment).filter(|comment| !comment.is_empty()),

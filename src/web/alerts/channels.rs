@@ -14,21 +14,18 @@ use crate::entities::account::handle;
 use crate::entities::dates::wall_time;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
+use crate::server::admins;
 use crate::server::state::Gateway;
 use crate::services::smtp::Sender;
 use crate::services::{Record, Service, is_failure};
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Email, Settings, Topology};
-use gaggle_client::v2::admin_model::AccountFilter;
-use gaggle_client::v2::{Client, Collection, RecordKey, Role, TimeRange, key_of, operator_id, reads};
+use gaggle_client::v2::{Client, Collection, RecordKey, Role, key_of, operator_id, reads};
 use gaggle_client::{Alarm, ClientError};
 use gaggle_engine::jobs::{Channel, Stage};
 use gaggle_node::files::EventFolder;
 
-/// The admins that get a test, or an incident that could not be stored.
-const ADMINS_MAX: u32 = 40;
 /// How long one message may take.
 const SEND_MAX: Duration = Duration::from_secs(30);
 
@@ -87,13 +84,6 @@ impl<'a> Channels<'a> {
         Self { client: gateway.client(), topology, settings, events: gateway.files.events() }
     }
 
-    pub(super) async fn admins(&self) -> Result<Vec<UserId>, ClientError> {
-        let filter = build!(AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() });
-        let query = reads::admin::accounts(filter, build!(TimeRange { limit: ADMINS_MAX, ..TimeRange::default() }));
-        let admins = self.client.read(query).await?;
-        Ok(admins.found.into_iter().map(|(_, admin)| admin.profile.user).collect())
-    }
-
     /// `None` if the channel is not set up, or its user is no longer an admin.
     pub(super) async fn target(&self, channel: Channel) -> Result<Option<Target<'a>>, ClientError> {
         let Channel::Mail(user) = channel else {
@@ -117,7 +107,7 @@ impl<'a> Channels<'a> {
     async fn targets(&self) -> Result<Vec<Target<'a>>, ClientError> {
         let mut all = Vec::from_iter(self.target(Channel::Webhook).await?);
         all.extend(self.settings.alerts.ping.as_ref().map(Target::Ping));
-        for admin in self.admins().await? {
+        for admin in admins::all(&self.client).await? {
             all.extend(self.target(Channel::Mail(admin)).await?);
         }
         Ok(all)

@@ -43,7 +43,7 @@ pub(crate) async fn run(gateway: &Gateway, key: UserId, at: Hlc, channel: Channe
 
 /// Makes one attempt on each channel, without a job.
 pub(super) async fn send_now(gateway: &Gateway, incident: &Incident) {
-    let admins = Channels::of(gateway).admins().await.unwrap_or_default();
+    let admins = crate::server::admins::all(&gateway.client()).await.unwrap_or_default();
     let channels: Vec<_> = [Channel::Webhook].into_iter().chain(admins.into_iter().map(Channel::Mail)).collect();
     for channel in channels {
         send(gateway, incident, channel).await.unwrap_or_else(|retry| log_failure(&retry));

@@ -74,7 +74,7 @@ pub(super) fn username(profile: &Profile) -> String {
 }
 
 /// The name with that domain.
-pub(super) fn acct(profile: &Profile) -> String {
+pub fn acct(profile: &Profile) -> String {
     username(profile) + profile.name.find('@').map_or("", |at| &profile.name[at..])
 }
 

@@ -86,7 +86,7 @@ pub fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
         "action_taken_at": view.triage.resolved.map(|(_, at)| time(at)),
         "category": classification.category,
         "comment": view.report.comment,
-        "forwarded": false,
+        "forwarded": view.is_forwarded.is_some(),
         "created_at": wall_time(with.calendar.date(id)),
         "updated_at": time(view.updated),
         "account": entity(&view.reporter),

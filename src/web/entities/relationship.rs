@@ -20,7 +20,7 @@ pub fn relationship(relation: &Relationship, options: &AccountOptions) -> Value 
         "languages": languages,
         "followed_by": relation.incoming == FollowState::Following,
         "blocking": relation.blocked,
-        "blocked_by": false,
+        "blocked_by": relation.blocked_by.is_some(),
         "muting": muted,
         "muting_notifications": muted && !options.mute.keeps_notifications,
         "muting_expires_at": expiry(options.mute.expires.filter(|_| muted)),

@@ -35,7 +35,8 @@ pub(super) enum Source {
     Fetch,
     /// It was fetched because a new activity contradicts what is stored, such as one that is signed with another key.
     Confirmation,
-    Update,
+    /// It came in an `Update`, with this date if that is known.
+    Update(Option<Wall>),
 }
 
 impl Remote {
@@ -44,12 +45,12 @@ impl Remote {
         self.state.version >= Some(capability)
     }
 
-    fn profile(&self) -> RemoteProfile {
+    pub(super) fn profile(&self) -> RemoteProfile {
         self.state.profile.remote.as_deref().cloned().unwrap_or_default()
     }
 
     /// Whether a fetch may return a [cached](fetch_may_predate) document that is older than the stored one.
-    fn is_newer_than_caches(&self, now: Wall) -> bool {
+    pub(super) fn is_newer_than_caches(&self, now: Wall) -> bool {
         let delivered = self.state.profile.remote.as_ref().and_then(|profile| profile.delivered);
         !self.state.is_deleted && delivered.is_some_and(|at| fetch_may_predate(at, now))
     }
@@ -122,6 +123,11 @@ pub(super) fn is_suspended_at_origin(state: &AccountState) -> bool {
     state.profile.remote.as_ref().is_some_and(|profile| profile.suspended.is_some())
 }
 
+/// A date that another server has stated, unless it is so far ahead that it would outrank later changes.
+pub(super) fn plausible(date: Option<u64>, now: Wall) -> Option<Wall> {
+    date.map(Wall).filter(|date| *date <= now || fetch_may_predate(*date, now))
+}
+
 /// Stores an authentic actor document. If the account was deleted, it returns.
 pub(super) async fn store(fetcher: &mut Fetcher<'_>, actor: &Actor, source: Source) -> ApiResult<Remote> {
     Box::pin(store_with(fetcher, actor, source, None)).await
@@ -157,11 +163,20 @@ pub(super) async fn store_with(
             Source::Confirmation if is_suspended_at_origin(&before.state) && !actor.suspended => {
                 return Err(unavailable("Your server has just suspended this account. Try again later"));
             }
-            Source::Confirmation | Source::Update => {}
+            Source::Confirmation | Source::Update(_) => {}
         }
     }
-    let mut profile = RemoteProfile { delivered: known.delivered, ..profile(actor, details.or(known.details)) };
-    if source == Source::Update {
+    let updated = match source {
+        Source::Update(Some(date)) if Some(date) < known.updated => return reread().await,
+        Source::Update(date) => date,
+        Source::Fetch | Source::Confirmation => plausible(actor.updated, site.now()),
+    };
+    let mut profile = RemoteProfile {
+        delivered: known.delivered,
+        updated: updated.or(known.updated),
+        ..profile(actor, details.or(known.details))
+    };
+    if matches!(source, Source::Update(_)) {
         profile.delivered = Some(site.now());
         // The update may be due to this setting, which only the collections show.
         profile
@@ -266,6 +281,7 @@ pub fn profile(actor: &Actor, details: Option<RemoteDetails>) -> RemoteProfile {
         outbox: text(&actor.outbox),
         details,
         delivered: None,
+        updated: None,
         suspended: actor.suspended.then_some(true),
         username: Some(actor.username.clone()).filter(|name| name.contains(char::is_uppercase)),
         featured: text(&actor.featured),

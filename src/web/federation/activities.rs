@@ -6,7 +6,7 @@ use super::accounts::{self, Remote, Source};
 use super::drafts::Via;
 use super::fetch::Fetcher;
 use super::site::{Site, unless_permanent};
-use super::{consent, follows, moves, posts, reports};
+use super::{account_updates, consent, follows, moves, posts, reports};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
 use gaggle_base::{capability, limits};
@@ -51,9 +51,11 @@ pub(super) async fn apply(
                 (None, _) => return Ok(Applied::Done),
             };
             return match document {
+                Document::Actor(actor) if activity.is_trusted(object) => {
+                    Box::pin(account_updates::apply(fetcher, activity, &actor)).await.map(|()| Applied::Done)
+                }
                 Document::Actor(actor) if actor.id == activity.actor => {
-                    let source = if activity.is_trusted(object) { Source::Update } else { Source::Fetch };
-                    accounts::store(fetcher, &actor, source).await.map(|_| Applied::Done)
+                    accounts::store(fetcher, &actor, Source::Fetch).await.map(|_| Applied::Done)
                 }
                 Document::Object(note) if note.author == activity.actor => {
                     Box::pin(post(fetcher, sender, &note, via(activity), knowledge)).await

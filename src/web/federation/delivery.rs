@@ -114,6 +114,7 @@ struct Sender {
     /// The id of each server's last request for a retry.
     retried: BTreeMap<ServerId, UserId>,
     next_retries: Instant,
+    next_idle_check: Instant,
 }
 
 /// The worker. Dropping it also ends its requests.
@@ -131,6 +132,9 @@ impl Worker for Delivery {
         Site::of(gateway).into_iter().for_each(|site| sender.update(site));
         // A full disk stops the writes, but need not stop delivery.
         let updated = sender.read_retries().await.and(sender.read().await).and(sender.store_progress().await);
+        if updated.is_ok() {
+            sender.report_if_idle();
+        }
         let next_poll = Instant::now() + POLL_PAUSE;
         while Instant::now() < next_poll {
             sender.start_attempts();
@@ -167,6 +171,7 @@ impl Sender {
             rules_changed: now,
             retried: BTreeMap::new(),
             next_retries: now,
+            next_idle_check: now,
         })
     }
 
@@ -323,6 +328,18 @@ impl Sender {
         let origin = url.as_ref().map(|url| url.origin().ascii_serialization());
         self.withheld.extend(url.filter(|_| attempt == Attempt::Withheld).map(|url| (server, url)));
         self.deliveries.finish(self.site.now(), sent, origin, &attempt);
+    }
+
+    /// Ends the alarm if each server that fails is blocked or given up.
+    fn report_if_idle(&mut self) {
+        if Instant::now() < self.next_idle_check {
+            return;
+        }
+        self.next_idle_check = Instant::now() + RETRIES_PAUSE;
+        let is_blocked = |origin: &str| origin.parse().is_ok_and(|url| recipients::is_blocked(&self.site, &url));
+        if self.deliveries.failing_origins().all(is_blocked) {
+            Watched::new(&self.site.gateway, Service::Deliveries).watch().on_idle(self.site.now());
+        }
     }
 
     /// Reports the attempts that tell whether this site can deliver at all.

@@ -200,7 +200,7 @@ fn poll(note: &Note, now: Wall) -> Option<(Poll, Option<Wall>, RemoteTally)> {
     let voters = remote.voters.unwrap_or_else(|| counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
     let end = remote.ends.map(Wall).filter(|end| !remote.closed || *end < now).or(remote.closed.then_some(now));
     let fits = poll.check().is_ok() && poll.content_bytes() <= limits::REMOTE_POLL_BYTES_MAX;
-    fits.then_some((poll, end, RemoteTally { counts, voters }))
+    fits.then_some((poll, end, RemoteTally { counts, voters, ends: None }))
 }
 
 /// A poll that no entry can hold is appended as a list.

@@ -106,7 +106,11 @@ impl Envelope<'_> {
             Activity::Unpin(post) => Some(pin("Remove", post)),
             Activity::UpdateProfile => match account().await? {
                 Some(state) => {
-                    Some(self.broadcast("Update", documents::actor(site, &state).await?, Visibility::Public))
+                    // Each attempt sends the profile of its own time.
+                    let mut update =
+                        self.broadcast("Update", documents::actor(site, &state).await?, Visibility::Public);
+                    update["published"] = crate::entities::dates::wall_time(site.now()).into();
+                    Some(update)
                 }
                 None => None,
             },

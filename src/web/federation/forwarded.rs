@@ -17,9 +17,9 @@ use crate::error::{ApiError, ApiResult};
 use crate::retry::Retry;
 use crate::server::federation::Work;
 use crate::server::state::Gateway;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
-use gaggle_base::time::{Wall, micros};
-use gaggle_base::{capability, limits};
+use gaggle_base::time::Wall;
 use gaggle_client::v2::PostId;
 use gaggle_client::v2::federation_model::{Object, Received};
 use gaggle_federation::{Activity, Document, Kind, authority};
@@ -122,8 +122,7 @@ async fn fetch_later(site: &Site, uri: &Url, updated: Option<Wall>) -> ApiResult
     if !has_budget || !site.client.supports(capability::FORWARDING).await? {
         return Ok(());
     }
-    // With a round deadline, the copies that several servers forward cause one job.
-    let deadline = Wall((site.now().0 + micros(limits::REMOTE_CACHE_AGE)).next_multiple_of(60_000_000));
+    let deadline = site.caches_expire();
     let due = if updated.is_some() { site.now() } else { deadline };
     Ok(site.client.enqueue_job(&Job::new(Task::Refetch(post, updated, deadline), due)).await?)
 }

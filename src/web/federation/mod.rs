@@ -28,6 +28,7 @@
 //!
 //! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
 
+pub(crate) mod account_updates;
 pub mod accounts;
 mod activities;
 pub mod backfill;

@@ -39,7 +39,8 @@ const PAGE_REPLIES: usize = 100;
 
 pub(super) fn routes() -> Routes {
     let of_server = async |State(gateway): State<Arc<Gateway>>, render: fn(&Site) -> Json| {
-        Site::when_ready(&gateway).await.map(|site| respond(render(&site))).ok_or_else(ApiError::not_found)
+        gateway.federation.as_ref().ok_or_else(ApiError::not_found)?;
+        Site::required(&gateway).await.map(|site| respond(render(&site)))
     };
     let outbox = |site: &Site| outgoing::inline_collection(&format!("{}/outbox", site.server_actor()), Vec::new());
     Routes::new()

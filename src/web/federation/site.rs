@@ -19,6 +19,7 @@ use crate::former;
 use crate::server::federation::{Federation, Identity, Loaded, Rules};
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_client::v2::federation_model::{AccountState, Object, Registration};
 use gaggle_client::v2::former::Alias;
@@ -103,6 +104,11 @@ impl Site {
 
     pub fn now(&self) -> Wall {
         self.client.cluster_time()
+    }
+
+    /// When other servers' caches have expired. The time is round, so that many causes lead to one job.
+    pub(super) fn caches_expire(&self) -> Wall {
+        Wall((self.now().0 + micros(limits::REMOTE_CACHE_AGE)).next_multiple_of(60_000_000))
     }
 
     pub fn is_local(&self, url: &Url) -> bool {

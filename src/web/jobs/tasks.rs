@@ -8,6 +8,7 @@ use super::slot::Slot;
 use super::{loops, poll_end, preview, publish, severance, twins};
 use crate::alerts::delivery;
 use crate::error::ApiError;
+use crate::federation::account_updates;
 use crate::federation::forwarded;
 use crate::oauth::{letters, mail};
 use crate::outbound::OutboundError;
@@ -52,6 +53,7 @@ pub(super) async fn perform(
         Task::Refetch(post, updated, deadline) => {
             Box::pin(forwarded::refetch(gateway, post, *updated, *deadline)).await
         }
+        Task::RefetchAccount(user, _) => Box::pin(account_updates::refetch(gateway, *user)).await,
         Task::Alert(key, at, channel) => delivery::run(gateway, *key, *at, *channel).await,
     }
 }

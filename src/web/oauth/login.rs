@@ -33,8 +33,8 @@ use gaggle_protocol::model::users::browser;
 /// The error code of a login that has the right password, and no valid two-factor code.
 pub(super) const MFA_REQUIRED: &str = "mfa_required";
 
-/// A name that no account can register.
-const RESERVED_NAME: &str = "admin";
+/// The name that is tried for an address that nobody has confirmed.
+const NOBODYS_NAME: &str = "nobody_has_this_address";
 
 /// The parameters of a login or a sign-up.
 #[derive(Deserialize)]
@@ -108,21 +108,22 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
     Err(oauth_error("invalid_grant", wrong))
 }
 
-/// The accounts that a login may mean. An address means those that have confirmed it, and then the one that is named like
-/// its first part: apps label the field as an e-mail address, so users add a domain to their name.
+/// The accounts that a login may mean. An address means those that have confirmed it, and then, at one of the site's own
+/// domains, the account with that handle.
 pub async fn account_names(gateway: &Gateway, typed: &str) -> ApiResult<Vec<String>> {
-    let Some((first_part, _)) = typed.split_once('@') else { return Ok(vec![typed.to_owned()]) };
+    let Some((name, domain)) = typed.split_once('@') else { return Ok(vec![typed.to_owned()]) };
     let holders = match read_address(typed) {
         Ok(address) => gateway.client().read(reads::entrance::holders(&address)).await?,
         Err(_) => Vec::new(),
     };
     let mut names: Vec<String> = holders.into_iter().filter(|one| one.is_confirmed).map(|one| one.name).collect();
-    let named = UserName::of_shown(first_part).is_ok().then(|| first_part.to_owned());
     // An unknown address costs as many hashes as a member's, so that the time of a failure does not tell them apart.
     if names.is_empty() {
-        names.push(named.clone().unwrap_or_else(|| RESERVED_NAME.to_owned()));
+        names.push(NOBODYS_NAME.to_owned());
     }
-    names.extend(named);
+    if gateway.is_own_domain(domain) && UserName::of_shown(name).is_ok() {
+        names.push(name.to_owned());
+    }
     Ok(names)
 }
 
@@ -144,12 +145,11 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
 
 /// [`log_in`] in order to authorize an app. Nobody would get the token of a suspended account, so that is revoked.
 pub(super) async fn log_in_for_app(visitor: &Visitor, credentials: &Credentials, token: Token) -> ApiResult<Caller> {
-    let key = token.key();
-    let caller = log_in(visitor, credentials, token).await;
+    let caller = log_in(visitor, credentials, token.clone()).await;
     if caller.as_ref().is_err_and(ApiError::is_forbidden)
-        && let Err(error) = visitor.gateway.client().on_behalf_of(key).revoke_own(UserId::of(&key)).await
+        && let Err(error) = log_out_barred(&visitor.gateway, &token).await
     {
-        tracing::debug!(%error, "cannot revoke the token of a rejected login");
+        tracing::debug!(error = error.message(), "cannot revoke the token of a rejected login");
     }
     caller
 }
@@ -178,6 +178,12 @@ pub(super) async fn log_out(caller: &Caller) -> ApiResult<()> {
         caller.gateway.forget(&caller.me()?.name);
     }
     Ok(())
+}
+
+/// Revokes the token of an account that is suspended or disabled. It would otherwise work again when that ends.
+pub(super) async fn log_out_barred(gateway: &Gateway, token: &Token) -> ApiResult<()> {
+    let key = token.key();
+    Ok(gateway.client().on_behalf_of(key).revoke_own(UserId::of(&key)).await?)
 }
 
 /// The reason why sign-ups are not open to everyone, if they are not.

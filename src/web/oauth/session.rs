@@ -13,7 +13,7 @@ use crate::oauth::login::{self, Credentials, SignedUp, name_device, session_user
 use crate::oauth::pages;
 use crate::params::Params;
 use crate::response::empty_object;
-use crate::server::browser::{is_cross_origin, is_same_origin, older_cookie, set_cookie};
+use crate::server::browser::{cookie, is_cross_origin, is_same_origin, older_cookie, set_cookie};
 use crate::server::caller::{Caller, Member, Visitor};
 use crate::server::routing::{get, post};
 use crate::server::state::Routes;
@@ -166,7 +166,12 @@ async fn log_out(visitor: Visitor, member: ApiResult<Member>) -> ApiResult {
         Ok(Member { caller, is_suspended }) => login::log_out(&caller)
             .await
             .or_else(|error| if is_suspended && error.is_client_error() { Ok(()) } else { Err(error) }),
-        Err(error) => Err(error),
+        Err(error) => match cookie(&visitor.headers, &visitor.base).and_then(|text| Token::parse(&text)) {
+            Some(token) if error.is_forbidden() => login::log_out_barred(&visitor.gateway, &token)
+                .await
+                .or_else(|error| if error.is_client_error() { Ok(()) } else { Err(error) }),
+            Some(_) | None => Err(error),
+        },
     };
     if let Err(error) = ended
         && !error.rejects_token()

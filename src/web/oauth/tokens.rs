@@ -13,6 +13,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, parse_code};
 use crate::oauth::error::{Values, check_unambiguous, oauth_error};
+use crate::oauth::login::log_out_barred;
 use crate::oauth::login::{Credentials, add_device, log_in_for_app, log_out, name_device};
 use crate::oauth::redirects;
 use crate::params::{Params, required};
@@ -204,11 +205,18 @@ async fn revoke(visitor: &Visitor, params: ApiResult<Params<(RevokeParams, Clien
             return token.revoke(gateway, app.storage()).await;
         }
         let token = Token::parse(text).ok_or_else(ApiError::unauthorized)?;
-        let gateway = Arc::clone(gateway);
         let base = Arc::clone(&visitor.base);
-        let caller = Caller::authenticate(gateway, base, token.clone(), visitor.addr).await?;
-        check_holder(token.app())?;
-        log_out(&caller).await
+        match Caller::authenticate(Arc::clone(gateway), base, token.clone(), visitor.addr).await {
+            Err(error) if error.is_forbidden() => {
+                check_holder(token.app())?;
+                log_out_barred(gateway, &token).await
+            }
+            caller => {
+                let caller = caller?;
+                check_holder(token.app())?;
+                log_out(&caller).await
+            }
+        }
     };
     match revoked.await {
         // After any other error the token is still valid, so the app must not see a success.

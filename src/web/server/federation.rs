@@ -220,6 +220,7 @@ mod tests {
                 rejects_reports: false,
                 public_comment: Default::default(),
                 private_comment: Default::default(),
+                is_obfuscated: None,
             };
             (rule.domain.clone(), rule)
         };

@@ -2,6 +2,7 @@
 
 mod account_cache;
 pub(crate) mod act_queue;
+pub(crate) mod admins;
 pub mod api_routes;
 pub(crate) mod app_slots;
 pub mod app_tokens;

@@ -35,6 +35,7 @@ use gaggle_base::id::{ProcessId, PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::text::TextLimit;
 use gaggle_client::v2::admin_model::SiteInfo;
+use gaggle_client::v2::federation_model::ServerStatus;
 use gaggle_client::v2::{Client, MediaFiles, MediaId, Profile, SitePictures, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal};
 use gaggle_engine::jobs::ServiceWatch;
@@ -103,6 +104,8 @@ pub struct Gateway {
     site: SiteCache<SitePictures>,
     info: SiteCache<SiteInfo>,
     inactive_accounts: SiteCache<u64>,
+    languages: SiteCache<Vec<&'static str>>,
+    servers: SiteCache<usize>,
 }
 
 impl Gateway {
@@ -153,6 +156,8 @@ impl Gateway {
             site: SiteCache::default(),
             info: SiteCache::default(),
             inactive_accounts: SiteCache::default(),
+            languages: SiteCache::default(),
+            servers: SiteCache::default(),
         }
     }
 
@@ -203,11 +208,23 @@ impl Gateway {
             .await
     }
 
+    /// The languages of the site's admins, up to a few seconds old.
+    pub async fn languages(&self) -> Arc<Vec<&'static str>> {
+        self.languages.get(async { Box::pin(super::admins::languages(&self.client)).await }).await
+    }
+
+    /// The number of other servers that the site delivers to, up to a few seconds old.
+    pub async fn servers(&self) -> usize {
+        let count = async { Ok(Box::pin(self.client.values_if_supported::<ServerStatus>()).await?.len()) };
+        *self.servers.get(count).await
+    }
+
     /// Drops the site's pictures, settings and counts from the caches, after a change.
     pub async fn forget_site(&self) {
         self.site.expire().await;
         self.info.expire().await;
         self.inactive_accounts.expire().await;
+        self.languages.expire().await;
     }
 
     /// Looks up accounts by name, for no particular caller.

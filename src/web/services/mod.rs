@@ -98,10 +98,10 @@ impl<'a> Watched<'a> {
 
         let is_news = |at: Wall| last.is_none_or(|(recorded, _)| at > recorded);
         let fault = self.watch().fault(self.grace()).map(|(at, answer)| (at, answer.to_owned()));
-        let worked_at = self.watch().worked_at();
+        let sound_at = self.watch().sound_at();
         match fault {
             Some((at, answer)) if is_news(at) => record.set(subject, Err(&answer)).await,
-            None if worked_at.is_some_and(is_news) => record.set(subject, Ok(())).await,
+            None if sound_at.is_some_and(is_news) => record.set(subject, Ok(())).await,
             Some(_) | None => {}
         }
     }

@@ -69,7 +69,8 @@ impl Unsent {
         let is_about_mailbox = match enhanced {
             Some("5.1.0" | "5.1.7" | "5.1.8") => false,
             Some(code) => code.starts_with("5.1.") || code.starts_with("5.2."),
-            None => matches!(status, 501 | 550..=553 | 556),
+            // A bare 550 may also mean that the server does not relay for this site. A 556 says that the domain takes no mail.
+            None => status == 556,
         };
         if recipient.is_some() && is_about_mailbox {
             return Self::NoMailbox(answer);
@@ -268,7 +269,8 @@ mod tests {
         let ann = Some(key_of("ann"));
         for (status, words, recipient, is_final, codes) in [
             (550, "5.1.1 <ann@example.org> is unknown", ann, true, "550 5.1.1"),
-            (550, "no such user ann@example.org", ann, true, "550"),
+            (550, "relay not permitted", ann, false, "550"),
+            (556, "the domain of ann@example.org accepts no mail", ann, true, "556"),
             (450, "4.1.2 domain not found", ann, false, "450 4.1.2"),
             (554, "5.7.1 relay access denied", ann, false, "554 5.7.1"),
             (550, "5.1.8 bad sender", ann, false, "550 5.1.8"),

@@ -263,11 +263,15 @@ export function Compose({
   const time = useSignal(timeDraft);
   const languageDraft = draftOf(`${purpose} language`);
   const language = useSignal(languageDraft) || (changed ? changed.language : repliedTo?.language || defaultLanguage());
-  const localOnly = useSignal(localDraft) ? true : undefined;
   // An edit, a reply and a quote stay where their post does.
   const sources = [changed ?? repliedTo, useSignal(signalOf(quoted))];
   const isInherited = sources.some((source) => source?.members_only);
-  const isForMembers = Boolean(localOnly) || isInherited;
+  // The draft stores that, because the post may be deleted while the reply is written.
+  const isBegun = Boolean(text) || hasMedia;
+  useEffect(() => void (isInherited && isBegun && !only && localDraft.set("yes")), [isInherited, isBegun]);
+  const isForMembers = Boolean(useSignal(localDraft)) || isInherited;
+  // The post says so itself, in case the one that it replies to is deleted before it is sent.
+  const localOnly = isForMembers || undefined;
   const stays = useSignal(federates) && (isForMembers || sources.some((source) => source?.local_only));
   const [isPicking, setPicking] = useState(false);
   const [wasFocused, setFocused] = useState(false);

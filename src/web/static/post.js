@@ -6,7 +6,7 @@ import { Card, Quote, ownContent } from "./components/embeds.js";
 import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
-import { AudienceMarks, canBoost, isWider } from "./components/visibility.js";
+import { AudienceMarks, canBoost, defaultVisibility, isWider } from "./components/visibility.js";
 import { edit, quote, redraft, reply } from "./compose.js";
 import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
@@ -80,7 +80,10 @@ export function menuOf(status) {
   if (!me.value) return items;
   if (!status.reblogged && isWider(status.visibility, "private")) {
     const label = t("Boost for followers only");
-    items.push(["boost", label, () => confirm(t("Only your followers will see this boost. The post itself stays as visible as it is."), label, () => flip(status, "boost", { visibility: "private" }), "")]);
+    const forFollowers = () => confirm(t("Only your followers will see this boost. The post itself stays as visible as it is."), label, () => flip(status, "boost", { visibility: "private" }), "");
+    const forEverybody = () => flip(status, "boost", { visibility: status.visibility });
+    // The button boosts with the account's default.
+    items.push(isWider(defaultVisibility(), "private") ? ["boost", label, forFollowers] : ["boost", t("Boost for everyone"), forEverybody]);
   }
   if (account.id !== me.value.id) {
     return [

@@ -230,9 +230,8 @@ async fn revoking_a_token_reports_success_only_if_it_is_revoked() {
     let body = json!({"token": ann.token}).to_string();
     let revoke = || block_in_place(|| app.ask("POST", "/oauth/revoke", &body).0);
     cluster.gaggle(&["suspend", "ann", "--json"]).await.json();
-    assert_eq!(revoke(), 403);
-    cluster.gaggle(&["suspend", "ann", "--undo", "--json"]).await.json();
     assert_eq!(revoke(), 200);
+    cluster.gaggle(&["suspend", "ann", "--undo", "--json"]).await.json();
     let ann = App::at(app.gateways.clone(), &ann.token);
     assert_ne!(block_in_place(|| ann.ask("GET", "/api/v1/accounts/verify_credentials", "").0), 200);
 }

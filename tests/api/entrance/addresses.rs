@@ -76,7 +76,8 @@ async fn a_confirmed_address_logs_in_and_gets_resets_until_its_successor_is_conf
     new().post("/forgot", json!({"account": "ann"})).is(200, "on its way");
     mail.take(ANN, "/reset?");
     assert_eq!(new().log_in("typo@example.org", PASSWORD, ""), wrong);
-    for typed in [&ANN.to_uppercase(), "ann@any.example"] {
+    assert_eq!(new().log_in("ann@any.example", PASSWORD, ""), wrong);
+    for typed in [&ANN.to_uppercase(), &format!("ann@{}", site.gateway())] {
         new().log_in(typed, PASSWORD, "").ok();
     }
     change(&mut ann, ANN).ok();

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::{confirm, start};
 use gaggle_testkit::http::browser::{Browser, PASSWORD};
+use gaggle_testkit::http::federation::until;
 use gaggle_testkit::http::forms::send;
 use gaggle_testkit::processes::app::text;
 
@@ -69,4 +70,16 @@ async fn both_spellings_of_an_international_domain_are_one_address() {
     new().log_in(ascii, PASSWORD, "").ok();
     new().post("/forgot", json!({"account": "bob@MÜLLER.example"})).is(200, "on its way");
     mail.take(ascii, "/reset?");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_language_of_the_interface_is_the_default_for_posts_and_that_of_an_admin_is_the_sites() {
+    let (site, _mail, mut ann) = start("").await;
+    ann.send("PATCH", "/api/gaggle/languages", &json!({"locale": "es"})).ok();
+    assert_eq!(ann.post("/api/v1/statuses", json!({"status": "hola"})).ok()["language"], "es");
+    ann.send("PATCH", "/api/v1/accounts/update_credentials", &json!({"source": {"language": "ca"}})).ok();
+    assert_eq!(ann.post("/api/v1/statuses", json!({"status": "bon dia"})).ok()["language"], "ca");
+    for version in ["v1", "v2"] {
+        until(json!(["es"]), || site.anonymous().get(&format!("/api/{version}/instance"))["languages"].take());
+    }
 }

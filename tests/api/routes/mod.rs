@@ -36,7 +36,7 @@ pub(crate) fn check_fallbacks(ann: &App, bob: &App) {
     let partly = send(ann, "PATCH", "/api/v1/accounts/update_credentials", &[], "note=older&indexable=false");
     assert_eq!(partly.status, 422, "{partly:?}");
     assert_eq!(ann.get("/api/v1/accounts/verify_credentials")["source"]["note"], "older");
-    act(ann, &format!("statuses/{}/reblog", act(bob, "statuses", "status=older")), "visibility=unlisted");
+    act(ann, &format!("statuses/{}/reblog", act(bob, "statuses", "status=older")), "");
     assert_eq!(ann.get(&format!("/api/v1/accounts/{}/followers", bob.id))[0]["id"], ann.id);
     assert!(ann.get("/api/v1/followed_tags").to_string().contains("older"));
     assert_eq!(ann.get("/api/v1/directory")[0]["id"], ann.id);

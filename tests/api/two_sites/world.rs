@@ -223,6 +223,7 @@ impl World {
             rejects_reports: false,
             public_comment: String::new(),
             private_comment: String::new(),
+            is_obfuscated: None,
         };
         // A host that is cut off cannot remove a rule that it lacks, so one host makes all changes.
         let host = self.hosts.iter().rposition(|host| host.site == site).unwrap();

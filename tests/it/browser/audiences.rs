@@ -74,6 +74,23 @@ async fn the_redraft_of_an_unlisted_post_for_members_stays_both() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Chromium"]
+async fn a_reply_stays_for_members_if_its_post_is_deleted_meanwhile() {
+    in_browser(|driver, gateway| {
+        let [bob] = users(gateway, ["bob"]);
+        let root = text(&post(&bob, &json!({"status": "for us", "members_only": true}))["id"]);
+        let ann = Page::register(driver, gateway, "ann", PASSWORD);
+        ann.open(&format!("{gateway}/@bob/{root}"));
+        ann.write("main textarea", "agreed");
+        ann.wait_until("document.querySelector('main [data-action=members-only][aria-pressed=true]:disabled')");
+
+        bob.call("DELETE", &format!("/api/v1/statuses/{root}"), "", &json!({}));
+        ann.wait_for("main [data-action=members-only][aria-pressed=true]");
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
 async fn other_pages_mark_what_search_engines_must_not_quote() {
     in_browser(|driver, gateway| {
         let [ann, bob] = users(gateway, ["ann", "bob"]);

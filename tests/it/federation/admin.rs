@@ -69,6 +69,7 @@ fn check_reports(ann: &App, bob: &App) {
         assert_eq!(send(ann, "reports", report)["forwarded"], forward);
     }
     until(["forwarded"], || Vec::from_iter(list(bob, "admin/reports").iter().map(|one| text(&one["comment"]))));
+    assert_eq!(Vec::from_iter(list(ann, "admin/reports").iter().map(|one| one["forwarded"].clone())), [true, false]);
     assert_ne!(list(bob, "admin/reports")[0]["account"]["username"], "ann");
     let target = &list(ann, "admin/reports")[0]["target_account"];
     assert_eq!([text(&target["username"]), text(&target["domain"])], ["bob", &bob.gateways[0]]);
@@ -125,12 +126,13 @@ fn check_lists(ann: &App, cat: &App) {
     assert_eq!(import(&rows), json!({"added": 40, "changed": 0, "skipped": 0}));
     let rows =
         format!("#domain,#severity\n0.example,silence\nnew.example\nfriend.example\nb*d.example\n{}", ann.gateways[0]);
-    assert_eq!(import(&rows), json!({"added": 1, "changed": 1, "skipped": 3, "weakened": ["0.example"]}));
+    assert_eq!(import(&rows), json!({"added": 1, "changed": 0, "skipped": 3, "kept": ["0.example"]}));
+    assert_eq!(import("a.0.example,silence"), json!({"added": 0, "changed": 0, "skipped": 1, "kept": ["a.0.example"]}));
     assert_eq!([list(ann, "admin/domain_blocks").len(), list(ann, "admin/domain_allows").len()], [41, 1]);
     let request = ann.agent.get(format!("http://{}{csv}", ann.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", ann.token)).call().unwrap();
     let exported = response.body_mut().read_to_string().unwrap();
-    assert_eq!(exported.lines().nth(1), Some("0.example,silence,false,false,,false"));
+    assert_eq!(exported.lines().nth(1), Some(&*format!("0.example,suspend,false,false,{},false", "x".repeat(900))));
     assert_eq!(import(&exported), json!({"added": 0, "changed": 0, "skipped": 0}));
 }
 

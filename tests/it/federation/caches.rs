@@ -21,7 +21,9 @@ fn a_new_bio_stays(Neighbours { ann, near, .. }: &Neighbours) {
     near.restart_cache();
     let old = near.actor("eve", json!({"summary": "old"}));
     near.act("eve", "Update", &old);
-    near.act("eve", "Update", &near.actor("eve", json!({"summary": "new", "name": "Eve"})));
+    let new = near.actor("eve", json!({"summary": "new", "name": "Eve"}));
+    let id = near.url(&format!("eve#updates/{}", jiff::Timestamp::now().as_second()));
+    near.deliver("eve", json!({"id": id, "type": "Update", "object": new}));
     near.put(json!({"id": near.url("eve/followers"), "type": "OrderedCollection", "totalItems": 7}));
     let opened = || ann.get(&format!("/api/v1/accounts/lookup?acct={}", near.handle("eve")));
     until(7, || opened()["followers_count"].clone());

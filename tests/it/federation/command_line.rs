@@ -231,7 +231,7 @@ async fn block_and_allow(here: &Single, there: &Single) {
     for (list, is_used, message) in [
         (too_many.as_str(), false, "the limit is 20000"),
         ("<html>", false, "no usable row"),
-        ("loud.example;silence", true, "loud.example is now blocked less strictly"),
+        ("loud.example;silence", true, "loud.example stays blocked more strictly"),
     ] {
         std::fs::write(here.path("list.csv"), list).unwrap();
         let ended = gaggle(here, "federation block --from list.csv").await;
@@ -282,4 +282,20 @@ async fn diagnose_and_configure(here: &Single) {
     assert_fails(&gaggle(here, &format!("{init} --url http://localhost:{http}")).await, 2, "needs an https URL");
     let notice = ok(here, &format!("{init} --behind-proxy --url https://social.example")).await.err;
     assert!(notice.contains("know the site as https://social.example for good"), "{notice}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_know_the_domain_of_the_handles_and_names_with_capitals() {
+    let here = site("handle_domain = \"club.example\"\n").await;
+    let far = Peer::start(here.gateway()).await;
+    let cat = block_in_place(|| user(&here, "cat"));
+    for line in ["login ann", "follow cat@club.example", "unfollow cat@club.example", "dm cat@club.example hi"] {
+        ok(&here, line).await;
+    }
+    let posted = here.gaggle(&["post", "--members-only", "@cat@club.example hi"], b"").await;
+    assert_eq!(posted.status, Some(0), "{posted:?}");
+    assert_eq!(block_in_place(|| super::notifications(&cat)), ["mention ann"; 2]);
+
+    far.actor("dog", json!({"preferredUsername": "Dog"}));
+    ok(&here, &format!("follow {}", far.handle("Dog"))).await;
 }

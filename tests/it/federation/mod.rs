@@ -13,6 +13,7 @@ mod everyday;
 pub(crate) mod followers;
 mod forwarding;
 mod identity;
+mod late_messages;
 mod media;
 mod moves;
 mod neighbours;

@@ -233,6 +233,7 @@ async fn each_broken_service_raises_an_alarm_and_gets_its_work_once_it_is_mended
 #[ignore = "slow: waits for timers"]
 async fn an_e_mail_is_given_up_only_if_its_address_is_rejected() {
     let refusals = [
+        (["RCPT", "550 relay not permitted"], true),
         (["DATA", "550 5.4.5 daily limit"], true),
         (["AUTH", "550 5.7.30 no password logins"], true),
         (["RCPT", "550 5.1.1 no such user"], false),
@@ -245,7 +246,7 @@ async fn an_e_mail_is_given_up_only_if_its_address_is_rejected() {
 
     block_in_place(|| {
         // The final rejections come first, so that their retries would precede the others'.
-        let names = ["cat", "bob", "ann"];
+        let names = ["dan", "cat", "bob", "ann"];
         for (name, (refusal, _)) in names.into_iter().zip(refusals).rev() {
             mailbox.refuse(Some(refusal));
             sign_up_with_address(&site, name);
@@ -257,5 +258,35 @@ async fn an_e_mail_is_given_up_only_if_its_address_is_rejected() {
         }
         assert_eq!(mailbox.unread(), [""; 0]);
     });
-    assert_eq!(site.gaggle(&["status"], b"").await.status, Some(0), "two refusals raise no alarm");
+    let runtime = Handle::current();
+    block_in_place(|| until(Some(0), || runtime.block_on(site.gaggle(&["status"], b"")).status));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for timers"]
+async fn the_alarm_about_deliveries_ends_when_the_dead_servers_are_blocked() {
+    let site = crate::federation::site("[alerts]\nafter = '1s'\n").await;
+    let mut peers = Vec::new();
+    for _ in RECIPIENTS {
+        peers.push(Peer::start(site.gateway()).await);
+    }
+    let runtime = Handle::current();
+    block_in_place(|| {
+        let ann = admin(&site, "ann");
+        for peer in &peers {
+            peer.actor("fan", json!({}));
+            peer.act("fan", "Follow", &uri(&ann));
+            peer.take("Accept");
+            peer.refuse(Some(503));
+        }
+        // Servers that fail just after a success are taken to be down themselves.
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        ann.post("hello");
+        let has_alarm = || runtime.block_on(site.gaggle(&["status"], b"")).out.contains("delivery to other servers");
+        until(true, has_alarm);
+        for peer in &peers {
+            ann.call("POST", "/api/v1/admin/domain_blocks", "", &json!({"domain": peer.domain, "severity": "suspend"}));
+        }
+        until(false, has_alarm);
+    });
 }

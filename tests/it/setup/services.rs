@@ -64,7 +64,9 @@ async fn backup_credentials_are_tried_and_their_correction_starts_a_backup() {
     for key in ["wrong", "right"] {
         std::fs::write(a.home.path().join(key), format!("AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY={key}")).unwrap();
     }
-    let set = a.gaggle(&format!("config set backup.to {url}/bucket backup.s3_credentials wrong")).await;
+    let command = format!("config set backup.to {url}/bucket backup.s3_credentials wrong");
+    assert_fails(&a.gaggle(&command).await, 2, "unencrypted");
+    let set = a.gaggle(&format!("{command} --yes")).await;
     assert!(set.status == Some(0) && set.err.contains("backups would fail"), "{set:?}");
     a.wait_for("status", "its credentials").await;
     let set = a.gaggle("config set backup.s3_credentials right").await;

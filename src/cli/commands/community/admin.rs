@@ -54,7 +54,8 @@ impl CliCommand for Admin {
 }
 
 async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), Failure> {
-    let AccountView { profile, .. } = session.client().read(reads::admin::account(session.local_name(&name))).await?;
+    let AccountView { profile, .. } =
+        session.client().read(reads::admin::account(session.local_name(&name).await)).await?;
     // An unreachable host may hold a grant that this one lacks, so a revocation is always sent.
     if role.is_none() || profile.role != role {
         let (event, op) = Role::change(profile.user, role);

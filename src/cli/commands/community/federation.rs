@@ -229,20 +229,20 @@ async fn set(session: &Session, rules: &Rules, domain: &str, rule: Option<Domain
 async fn import(session: &Session, rules: &Rules, path: &Path) -> Result<(), Failure> {
     let list = text::read_file(path, LIST_BYTES_MAX)
         .map_err(|error| Failure::usage(format!("cannot read {}: {error}", path.display())))?;
-    let Imported { added, changed, unchanged, skipped, weakened, ignored_columns } =
+    let Imported { added, changed, unchanged, skipped, kept, ignored_columns } =
         rules.import(session.client(), &list).await?;
     for column in &ignored_columns {
         session.output().notice("ignored_column", &format!("ignored the unknown column \"{column}\""));
     }
-    for domain in &weakened {
-        session.output().notice("weakened", &format!("{domain} is now blocked less strictly than before"));
+    for domain in &kept {
+        session.output().notice("kept", &format!("{domain} stays blocked more strictly than the list says"));
     }
     for (domain, reason) in &skipped {
         session.output().notice("skipped", &format!("skipped {domain}: {reason}"));
     }
     let skipped = skipped.len();
     session.output().print(
-        json!({"added": added, "changed": changed, "unchanged": unchanged, "skipped": skipped, "weakened": weakened}),
+        json!({"added": added, "changed": changed, "unchanged": unchanged, "skipped": skipped, "kept": kept}),
         &format!("{added} added, {changed} changed, {unchanged} unchanged, {skipped} skipped"),
     )
 }

@@ -86,7 +86,7 @@ async fn find(session: &Session, name: &str) -> Result<UserId, Failure> {
 }
 
 async fn invite_back(context: &Context, session: &Session, name: &str, until: Wall, span: &str) -> Result<(), Failure> {
-    let name = &session.local_name(name);
+    let name = &session.local_name(name).await;
     let person = find(session, name).await?;
     let code = new_code(4)?;
     let profile = session.client().profile(Some(name.to_owned())).await;

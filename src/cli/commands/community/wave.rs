@@ -74,7 +74,7 @@ impl CliCommand for Wave {
             Action::LeaveOut { id, name, undo } => {
                 let client = session.client();
                 let value = if undo { Value::Off } else { Value::On };
-                let sender = client.read(reads::admin::account(session.local_name(&name))).await?.profile.user;
+                let sender = client.read(reads::admin::account(session.local_name(&name).await)).await?.profile.user;
                 client.leave_out(&find(session, id).await?, sender, value, None).await?;
                 print(session, &find(session, id).await?)
             }

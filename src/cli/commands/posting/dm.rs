@@ -39,8 +39,11 @@ pub(crate) struct Dm {
 
 impl UserCommand for Dm {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let names = self.name.as_deref().map(recipients).transpose()?;
-        match (names.map(|names| Vec::from_iter(names.iter().map(|name| session.local_name(name)))), self.text) {
+        let mut names = self.name.as_deref().map(recipients).transpose()?;
+        for name in names.iter_mut().flatten() {
+            *name = session.local_name(name).await;
+        }
+        match (names, self.text) {
             (Some(to), Some(text)) => send(session, self.request.id(session.client()), to, &text).await,
             (Some(names), None) => show(session, names, self.count).await,
             (None, _) => list(session, self.count).await,
@@ -59,7 +62,7 @@ fn recipients(list: &str) -> Result<Vec<String>, Failure> {
 
 async fn send(session: &Session, id: RequestId, to: Vec<String>, text: &str) -> Result<(), Failure> {
     // A direct message reaches every user that it mentions, which would surprise an author who only writes about them.
-    for name in other_mentions(&session.local_text(text), &to) {
+    for name in other_mentions(&session.local_text(text).await, &to) {
         if session.may_reach(name).await? {
             return Err(Failure::usage(format!("not sent: @{name} is mentioned, and would receive the message too"))
                 .hint(format!("remove the @, or send it to {},{name}", to.join(","))));

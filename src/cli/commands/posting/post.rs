@@ -87,6 +87,7 @@ pub(crate) struct Labels {
 
 // `--members-only` and `--markdown`.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 struct Flags {
     /// Show the post only to accounts of this site, and not to visitors or other servers
     #[arg(long, visible_alias = "local-only", overrides_with = "members_only")]
@@ -100,6 +101,7 @@ impl Flags {
     /// A post with this text.
     fn post(&self, text: gaggle_base::id::PostText) -> NewPost {
         build!(NewPost {
+            local_only: self.members_only.then_some(true),
             members_only: self.members_only.then_some(true),
             is_markdown: self.markdown.then_some(true),
             ..NewPost::new(text)
@@ -146,14 +148,14 @@ async fn post_one(session: &Session, id: RequestId, op: Operation, ack: Option<A
     let direct = if let Operation::Post(post) = &op
         && post.visibility == Some(Visibility::Direct)
     {
-        Some(session.local_text(post.text.as_str()))
+        Some(post.text.clone())
     } else {
         None
     };
     let answer = session.write(id.clone(), op, ack).await?;
     print(session.output(), "posted", &id, &answer)?;
     if let Some(text) = direct
-        && has_recipient(session, &text).await == Some(false)
+        && has_recipient(session, &session.local_text(text.as_str()).await).await == Some(false)
     {
         session.output().notice("no-recipient", "only you can read this direct post: it mentions no other account");
     }
@@ -170,7 +172,7 @@ pub(crate) fn other_mentions<'a>(text: &'a str, to: &[String]) -> Vec<&'a str> {
 /// Whether a text mentions another account that exists; `None` if the lookup fails, which must not fail a stored post.
 async fn has_recipient(session: &Session, text: &str) -> Option<bool> {
     let me = session.client().who_am_i().await.ok()?.name;
-    let names: Vec<String> = other_mentions(text, &[me]).into_iter().map(|name| session.local_name(name)).collect();
+    let names = join_all(other_mentions(text, &[me]).into_iter().map(|name| session.local_name(name))).await;
     Some(!names.is_empty() && !session.client().relationships(names).await.ok()?.is_empty())
 }
 

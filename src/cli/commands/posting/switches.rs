@@ -275,7 +275,7 @@ impl CliCommand for Suspend {
 async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
     let id = request.id(session.client());
     let (value, words) = undo.value(Collection::Suspend, "suspended");
-    let name = session.local_name(&name);
+    let name = session.local_name(&name).await;
     let mut ops = vec![Operation::set_account(Collection::Suspend, name.clone(), value)];
     // Unlike profiles, relationships include suspended accounts.
     let account =
@@ -298,7 +298,7 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
 /// Suspends an account unless it is suspended already, and locks it.
 async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<(), Failure> {
     let client = session.client();
-    let name = session.local_name(name);
+    let name = session.local_name(name).await;
     let user = client.read(reads::admin::account(name.clone())).await?.profile.user;
     let turn_on = |collection| vec![Operation::set_account(collection, name.clone(), Value::On)];
     // In an older cluster, this fails before anything has changed.

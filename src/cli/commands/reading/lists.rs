@@ -102,12 +102,12 @@ impl UserCommand for Lists {
             }
             Some(Action::Add(Membership { list, name })) => {
                 let id = find(session, &list).await?;
-                client.add_to_list(id, client.profile(Some(session.local_name(&name))).await?.user).await?;
+                client.add_to_list(id, client.profile(Some(session.local_name(&name).await)).await?.user).await?;
                 done(id, format!("added {name} to {list}"))
             }
             Some(Action::Remove(Membership { list, name })) => {
                 let id = find(session, &list).await?;
-                client.remove_from_list(id, client.profile(Some(session.local_name(&name))).await?.user).await?;
+                client.remove_from_list(id, client.profile(Some(session.local_name(&name).await)).await?.user).await?;
                 done(id, format!("removed {name} from {list}"))
             }
         }

@@ -42,17 +42,20 @@ impl UserCommand for Search {
             if is_phrase { format!("\"{word}\"") } else { word.clone() }
         };
         let words = self.words.iter().map(phrase).collect::<Vec<_>>().join(" ");
-        let local = |word: &str| match word.split_once(':').filter(|_| is_operator(word)) {
-            Some((operator, value)) => format!("{operator}:{}", session.local_name(value)),
-            None => word.to_owned(),
-        };
-        let words = words.split(' ').map(local).collect::<Vec<_>>().join(" ");
+        let mut local = Vec::new();
+        for word in words.split(' ') {
+            local.push(match word.split_once(':').filter(|_| is_operator(word)) {
+                Some((operator, value)) => format!("{operator}:{}", session.local_name(value).await),
+                None => word.to_owned(),
+            });
+        }
+        let words = local.join(" ");
         if words.trim().is_empty() {
             return Err(Failure::usage("the search is empty").hint("enter a word, a '#hashtag' or an '@name'"));
         }
         let one_word = !words.contains(char::is_whitespace);
         if let Some(name) = words.strip_prefix('@').filter(|_| one_word) {
-            let name = session.local_name(name);
+            let name = session.local_name(name).await;
             return match Handle::parse(&name) {
                 Some(_) => remote_user(session, &name, to_usize(self.count)).await,
                 None => people(session, &name, to_usize(self.count)).await,

@@ -124,7 +124,7 @@ pub struct NewPost {
     /// Who may quote it; `None` means the author's default.
     #[n(52)]
     pub quote_policy: Option<QuotePolicy>,
-    /// Another name of [`Self::members_only`], which stored scheduled posts have.
+    /// Another name of [`Self::members_only`].
     #[n(241)]
     pub local_only: Option<bool>,
     /// Set in the post of a remote account.

@@ -153,6 +153,9 @@ pub struct ReportView {
     /// When the evidence expires or has expired; `None` while the report is open.
     #[n(9)]
     pub evidence_expiry: Option<Hlc>,
+    /// `Some(true)` if the reporter has sent it to the server of the reported account too.
+    #[n(10)]
+    pub is_forwarded: Option<bool>,
 }
 
 /// A post as moderators see it.

@@ -233,7 +233,8 @@ impl PostView {
         let corrected = self.details.dates.as_ref().and_then(|dates| dates.edited);
         let stored = corrected.or(self.details.edited.map(Hlc::wall));
         // Another server's clock may be a little ahead, but it may also state any date.
-        let arrived = stored.unwrap_or(self.created_at());
+        let fetched = self.details.federated.as_ref().and_then(|federated| federated.fetched);
+        let arrived = stored.max(fetched).unwrap_or(self.created_at());
         stated.map(|stated| if stated.0.saturating_sub(arrived.0) > 60_000_000 { arrived } else { stated }).or(stored)
     }
 

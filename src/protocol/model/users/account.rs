@@ -217,4 +217,7 @@ pub struct Relationship {
     /// `Some(true)` if it is suspended or deleted.
     #[n(5)]
     pub suspended: Option<bool>,
+    /// `Some(true)` if it has blocked the viewer.
+    #[n(6)]
+    pub blocked_by: Option<bool>,
 }

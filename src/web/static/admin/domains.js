@@ -52,7 +52,7 @@ function BlockForm({ block = {}, onChange }) {
 /** @type {(block: Partial<Block>, onChange: () => unknown) => void} */
 export const editBlock = (block, onChange) => openDialog(t("Block a domain"), () => html`<${BlockForm} block=${block} onChange=${onChange} />`);
 
-/** @typedef {{ weakened: string[], ignored_columns: string[] }} Remarks */
+/** @typedef {{ kept: string[], ignored_columns: string[] }} Remarks */
 
 /** @type {(text: string) => Promise<string[]>} The pieces of a block list, once the site has checked that all its rules fit. */
 async function checkedPieces(text) {
@@ -71,12 +71,12 @@ function ImportForm({ split, send, onChange }) {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     const parts = await split(await /** @type {File} */ (new FormData(form).get("file")).text());
     /** @type {Counts & Remarks} */
-    let sum = { added: 0, changed: 0, skipped: 0, weakened: [], ignored_columns: [] };
+    let sum = { added: 0, changed: 0, skipped: 0, kept: [], ignored_columns: [] };
     setCounts(sum);
     try {
       for (const part of parts) {
-        const { added = 0, changed = 0, skipped = 0, weakened = [], ignored_columns = [] } = await send(part);
-        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped, weakened: [...sum.weakened, ...weakened], ignored_columns }));
+        const { added = 0, changed = 0, skipped = 0, kept = [], ignored_columns = [] } = await send(part);
+        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped, kept: [...sum.kept, ...kept], ignored_columns }));
       }
     } finally {
       onChange();
@@ -85,7 +85,7 @@ function ImportForm({ split, send, onChange }) {
   return html`<form class="form admin-form" onSubmit=${onSubmit}>
     <label>${t("CSV file in Mastodon's format")} <input type="file" name="file" required accept=".csv,.txt,.json" /></label>
     ${counts && html`<p role="status">${t("Added: {added}. Changed: {changed}. Skipped: {skipped}.", counts)}</p>`}
-    ${counts?.weakened.length > 0 && html`<p role="alert">${t("Now blocked less strictly: {names}", { names: counts.weakened.join(", ") })}</p>`}
+    ${counts?.kept.length > 0 && html`<p role="alert">${t("Still blocked more strictly than the list says: {names}", { names: counts.kept.join(", ") })}</p>`}
     ${counts?.ignored_columns.length > 0 && html`<p role="alert">${t("Ignored columns: {names}", { names: counts.ignored_columns.join(", ") })}</p>`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="quiet-button" data-action="import-domains" disabled=${isBusy}>${t("Import")}</button>

@@ -207,7 +207,7 @@ impl From<Relation> for Relationship {
     fn from(Relation { user, joined, joined_by, muted, blocked }: Relation) -> Self {
         let [outgoing, incoming] =
             [joined, joined_by].map(|follows| if follows { FollowState::Following } else { FollowState::None });
-        Self { user, outgoing, incoming, muted, blocked, suspended: None }
+        Self { user, outgoing, incoming, muted, blocked, ..Self::default() }
     }
 }
 

@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "البريد الإلكتروني (لا يظهر للآخرين)",
   "Members only": "للأعضاء فقط",
   "Visible only to people who are logged in to this site.": "مرئي فقط لمن سجّلوا الدخول إلى هذا الموقع.",
+  "Boost for everyone": "مشاركة مع الجميع",
   "Boost for followers only": "مشاركة مع المتابعين فقط",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "سيرى متابعوك فقط هذه المشاركة. يبقى ظهور المنشور نفسه كما هو.",
   "Format with Markdown": "التنسيق باستخدام Markdown",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "الإشعارات من",
   "Notify me on this device, even when the site is closed": "أشعرني على هذا الجهاز حتى لو كان الموقع مغلقًا",
   "Notify me when they post": "أشعرني عندما ينشر",
-  "Now blocked less strictly: {names}": "أصبح حظرها أخف: {names}",
+  "Still blocked more strictly than the list says: {names}": "يبقى حظرها أشد مما في القائمة: {names}",
   "Number of uses": "عدد مرات الاستخدام",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "يتعذر الوصول إلى أحد مضيفي هذا الخادم، لذا لم يُلغَ الوصول هناك بعد. إن سُرق الجهاز فانتظر حتى تُظهر حالة العنقود كل المضيفين متصلين، ثم راجع هذه القائمة وغيّر كلمة المرور.",
   "Only admins and moderators can open this page.": "هذه الصفحة للمديرين والمشرفين فقط.",

@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "E-Mail-Adresse (für andere nicht sichtbar)",
   "Members only": "Nur Mitglieder",
   "Visible only to people who are logged in to this site.": "Nur für Personen sichtbar, die auf diesem Server angemeldet sind.",
+  "Boost for everyone": "Für alle boosten",
   "Boost for followers only": "Nur für Follower boosten",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "Nur deine Follower sehen diesen Boost. Der Beitrag selbst bleibt so sichtbar wie bisher.",
   "Format with Markdown": "Mit Markdown formatieren",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "Mitteilungen von",
   "Notify me on this device, even when the site is closed": "Auf diesem Gerät benachrichtigen, auch wenn die Website geschlossen ist",
   "Notify me when they post": "Bei neuen Beiträgen benachrichtigen",
-  "Now blocked less strictly: {names}": "Jetzt weniger streng blockiert: {names}",
+  "Still blocked more strictly than the list says: {names}": "Bleiben strenger blockiert, als die Liste angibt: {names}",
   "Number of uses": "Anzahl der Nutzungen",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "Ein Host dieses Servers ist nicht erreichbar, dort gilt der Zugriff also noch. Falls das Gerät gestohlen wurde, warte, bis der Cluster-Status alle Hosts als online zeigt, prüfe dann diese Liste erneut und ändere dein Passwort.",
   "Only admins and moderators can open this page.": "Nur Admins und die Moderation können diese Seite öffnen.",

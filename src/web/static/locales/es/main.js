@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "Correo electrónico (no se muestra a otros usuarios)",
   "Members only": "Solo miembros",
   "Visible only to people who are logged in to this site.": "Visible solo para quienes han iniciado sesión en este sitio.",
+  "Boost for everyone": "Impulsar para todos",
   "Boost for followers only": "Impulsar solo para seguidores",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "Solo tus seguidores verán este impulso. La visibilidad de la publicación no cambia.",
   "Format with Markdown": "Dar formato con Markdown",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "Notificaciones de",
   "Notify me on this device, even when the site is closed": "Avisarme en este dispositivo, incluso con el sitio cerrado",
   "Notify me when they post": "Avisarme cuando publique",
-  "Now blocked less strictly: {names}": "Ahora con un bloqueo menos estricto: {names}",
+  "Still blocked more strictly than the list says: {names}": "Siguen con un bloqueo más estricto que el de la lista: {names}",
   "Number of uses": "Número de usos",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "Uno de los hosts de este servidor no responde, así que allí aún no se ha revocado el acceso. Si te robaron el dispositivo, espera a que Estado del clúster muestre todos los hosts en línea, revisa esta lista y cambia tu contraseña.",
   "Only admins and moderators can open this page.": "Solo administradores y moderadores pueden abrir esta página.",

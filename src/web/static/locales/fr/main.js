@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "Adresse e-mail (invisible pour les autres)",
   "Members only": "Membres uniquement",
   "Visible only to people who are logged in to this site.": "Visible uniquement par les personnes connectées à ce site.",
+  "Boost for everyone": "Partager avec tout le monde",
   "Boost for followers only": "Partager avec les abonnés uniquement",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "Seuls vos abonnés verront ce partage. La visibilité de la publication ne change pas.",
   "Format with Markdown": "Mettre en forme avec Markdown",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "Notifications de",
   "Notify me on this device, even when the site is closed": "Me notifier sur cet appareil, même si le site est fermé",
   "Notify me when they post": "Me notifier de ses publications",
-  "Now blocked less strictly: {names}": "Désormais bloqués moins strictement : {names}",
+  "Still blocked more strictly than the list says: {names}": "Restent bloqués plus strictement que dans la liste : {names}",
   "Number of uses": "Nombre d’utilisations",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "Un hôte de ce serveur est injoignable : l’accès n’y est pas encore révoqué. Si l’appareil a été volé, attendez que l’état du cluster montre tous les hôtes en ligne, puis revérifiez cette liste et changez de mot de passe.",
   "Only admins and moderators can open this page.": "Cette page est réservée aux admins et à la modération.",

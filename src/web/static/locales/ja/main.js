@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "メールアドレス（他のユーザーには非公開）",
   "Members only": "メンバー限定",
   "Visible only to people who are logged in to this site.": "このサイトにログインしている人だけに表示されます。",
+  "Boost for everyone": "全員に向けてブースト",
   "Boost for followers only": "フォロワー限定でブースト",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "このブーストはフォロワーだけに表示されます。元の投稿の公開範囲は変わりません。",
   "Format with Markdown": "Markdown で書式を付ける",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "通知の送信元",
   "Notify me on this device, even when the site is closed": "サイトを閉じていてもこの端末に通知する",
   "Notify me when they post": "投稿時に通知する",
-  "Now blocked less strictly: {names}": "ブロックが緩和されました: {names}",
+  "Still blocked more strictly than the list says: {names}": "リストより厳しいブロックのままです: {names}",
   "Number of uses": "使用回数",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "接続できないホストがあり、そこではまだアクセスが取り消されていません。端末が盗まれた場合は、クラスターの状態で全ホストがオンラインになってから、この一覧を再確認してパスワードを変更してください。",
   "Only admins and moderators can open this page.": "管理者とモデレーター専用のページです。",

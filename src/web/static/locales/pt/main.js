@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "Endereço de e-mail (não aparece para outras pessoas)",
   "Members only": "Somente membros",
   "Visible only to people who are logged in to this site.": "Visível apenas para quem iniciou sessão neste site.",
+  "Boost for everyone": "Impulsionar para todos",
   "Boost for followers only": "Impulsionar só para seguidores",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "Só seus seguidores verão este impulso. A visibilidade da publicação não muda.",
   "Format with Markdown": "Formatar com Markdown",

@@ -270,7 +270,7 @@ export default {
   "Notifications from": "Notificações de",
   "Notify me on this device, even when the site is closed": "Receber notificações neste dispositivo, mesmo com o site fechado",
   "Notify me when they post": "Notificar quando essa pessoa publicar",
-  "Now blocked less strictly: {names}": "Agora com bloqueio menos rígido: {names}",
+  "Still blocked more strictly than the list says: {names}": "Continuam com bloqueio mais rígido do que o da lista: {names}",
   "Number of uses": "Número de usos",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "Um dos hosts deste servidor está inacessível, por isso o acesso ainda não foi revogado nele. Se o dispositivo foi roubado, espere até o Estado do cluster mostrar todos os hosts ativos, verifique esta lista de novo e altere sua senha.",
   "Only admins and moderators can open this page.": "Só admins e moderadores podem abrir esta página.",

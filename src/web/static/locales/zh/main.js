@@ -317,6 +317,7 @@ export default {
   "E-mail address (not shown to other users)": "邮箱地址（其他用户不可见）",
   "Members only": "仅限成员",
   "Visible only to people who are logged in to this site.": "仅登录本站的人可见。",
+  "Boost for everyone": "向所有人转发",
   "Boost for followers only": "仅向关注者转发",
   "Only your followers will see this boost. The post itself stays as visible as it is.": "只有你的关注者能看到这次转发。原帖的可见范围不变。",
   "Format with Markdown": "使用 Markdown 排版",

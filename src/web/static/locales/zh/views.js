@@ -270,7 +270,7 @@ export default {
   "Notifications from": "通知来源",
   "Notify me on this device, even when the site is closed": "在此设备上通知我，即使未打开本站",
   "Notify me when they post": "对方发帖时通知我",
-  "Now blocked less strictly: {names}": "屏蔽已放宽：{names}",
+  "Still blocked more strictly than the list says: {names}": "仍保持比列表更严格的屏蔽：{names}",
   "Number of uses": "可用次数",
   "One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.": "本服务器有一台主机无法连接，该主机上的访问权限尚未撤销。如果设备被盗，请等到“集群状态”显示所有主机在线后，再次检查此列表并更改密码。",
   "Only admins and moderators can open this page.": "只有管理员和审核员可以打开此页面。",
