@@ -54,7 +54,9 @@ fn every_name_of_members_only_keeps_visitors_out() {
             assert!(!fetch(&site.anonymous(), &path).1.contains("secret"), "{params} {path}");
         }
     }
-    assert_eq!(post(&ann, &json!({}))["local_only"], Value::Null, "an app would repeat it");
+    let open = post(&ann, &json!({}));
+    assert_eq!(open["local_only"], Value::Null, "an app would repeat it");
+    assert_eq!(ann.ask("PUT", &path_of(&open), r#"{"status": "for us", "local_only": true}"#).0, 422);
 }
 
 #[test]

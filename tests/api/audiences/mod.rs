@@ -296,6 +296,53 @@ fn a_disabled_account_cannot_log_in_while_its_posts_stay() {
     assert_eq!(attempts().map(|(status, _)| status), [200; 3]);
 }
 
+#[test]
+fn a_disabled_account_can_log_out_and_leaves_the_directory() {
+    let site = Site::start();
+    let [ann, bob] = site.users(["ann", "bob"]);
+    let ann = with_scopes(&ann, "read+write+admin:read+admin:write");
+    ann.call("POST", "/api/gaggle/admin/offer", "", &json!({}));
+    bob.post("hello");
+    let [mut browser, mut stolen] = [(); 2].map(|()| Browser::at(&site.gateway()));
+    browser.log_in("bob", "correct horse", "").ok();
+    stolen.cookie.clone_from(&browser.cookie);
+    let is_listed = || {
+        ["v1/directory", "v2/suggestions"].map(|list| ann.get(&format!("/api/{list}")).to_string().contains(&bob.id))
+    };
+    assert_eq!(is_listed(), [true; 2]);
+
+    let admin = format!("/api/v1/admin/accounts/{}", bob.id);
+    ann.call("POST", &format!("{admin}/action"), "", &json!({"type": "disable"}));
+    assert_eq!(is_listed(), [false; 2]);
+    site.anonymous().call("POST", "/oauth/revoke", "", &json!({"token": bob.token}));
+    browser.post("/logout", json!({})).ok();
+    ann.call("POST", &format!("{admin}/enable"), "", &json!({}));
+    assert_eq!([bob.ask("GET", "/api/v1/bookmarks", "").0, stolen.me().status], [401; 2]);
+}
+
+#[test]
+fn a_relationship_says_who_has_blocked_the_user() {
+    let site = Site::start();
+    let [ann, bob] = site.users(["ann", "bob"]);
+    for (action, is_blocked) in [("block", true), ("unblock", false)] {
+        assert_eq!(act(&ann, &format!("accounts/{}/{action}", bob.id))["blocked_by"], false);
+        assert_eq!(bob.get(&format!("/api/v1/accounts/relationships?id={}", ann.id))[0]["blocked_by"], is_blocked);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn visitors_read_only_a_part_of_an_obfuscated_domain() {
+    Federating::run(|Federating { site, ann, .. }| {
+        let ann = with_scopes(ann, "read+write+admin:read+admin:write");
+        ann.call("POST", "/api/gaggle/admin/offer", "", &json!({}));
+        ann.call("PATCH", "/api/gaggle/admin/site", "", &json!({"publish_blocks": true}));
+        let block = json!({"domain": "slurs.example", "obfuscate": true});
+        assert_eq!(ann.call("POST", "/api/v1/admin/domain_blocks", "", &block)["obfuscate"], true);
+        assert_eq!(site.anonymous().get("/api/v1/instance/domain_blocks")[0]["domain"], "slu**.****ple");
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_marks_a_scheduled_post_for_members_and_has_every_undo_of_a_boost() {
     let site = Site::start();

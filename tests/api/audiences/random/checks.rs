@@ -51,6 +51,7 @@ impl World {
     }
 
     #[track_caller]
+    #[expect(clippy::fn_params_excessive_bools, reason = "it is the condition of an assertion")]
     fn require(&self, holds: bool, problem: impl FnOnce() -> String) {
         assert!(holds, "{}\n\nSeed {}:\n{}", problem(), self.seed, self.history.join("\n"));
     }
@@ -66,6 +67,10 @@ impl World {
         // Pages, feeds and documents are the same for everybody, also for an account that is blocked.
         let mut of_pages = self.secrets(VISITOR);
         of_pages.retain(|secret| secrets.contains(secret));
+        // The document of a reply or a quote names a post that federates.
+        let federates = |post: &usize| !self.model.posts[*post].is_for_members && !self.model.posts[*post].stays;
+        let named = Vec::from_iter((0..self.statuses.len()).filter(federates).map(|post| slug(&self.statuses[post])));
+        let of_documents = Vec::from_iter(of_pages.iter().filter(|secret| !named.contains(secret)).cloned());
         let things = self.things(app, posts);
         for route in self.routes.clone() {
             // A route that needs a login or a role is closed whatever the steps do.
@@ -79,7 +84,13 @@ impl World {
                 self.require(!needs_more, || format!("say in routes.rs what {path} needs: {body}"));
 
                 // A response may repeat its request.
-                let secrets = if route.starts_with("/api/v") { &secrets } else { &of_pages };
+                let secrets = if route.starts_with("/api/v") {
+                    &secrets
+                } else if route.starts_with("/ap/") {
+                    &of_documents
+                } else {
+                    &of_pages
+                };
                 let unnamed = Vec::from_iter(secrets.iter().filter(|secret| !path.contains(*secret)).cloned());
                 self.require_none(&unnamed, &body, || format!("{path} to {reader}"));
                 if status == 401 || (status == 403 && route.contains("/admin/")) {

@@ -58,6 +58,7 @@ struct World {
     boosts: BTreeMap<String, (Name, usize)>,
     /// The posts whose address is in the text of another.
     linked: BTreeSet<usize>,
+    quoted: BTreeSet<usize>,
     /// The author, the key and the body of each request for a new post.
     sent: Vec<(Name, String, Value)>,
 
@@ -119,6 +120,7 @@ impl World {
             words: Vec::new(),
             boosts: BTreeMap::new(),
             linked: BTreeSet::new(),
+            quoted: BTreeSet::new(),
             sent: Vec::new(),
             closed: BTreeSet::new(),
             known: BTreeSet::new(),

@@ -19,6 +19,7 @@ pub(super) enum Level {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Post {
     pub(super) author: Name,
     pub(super) level: Level,
@@ -56,8 +57,9 @@ impl Model {
     }
 
     pub(super) fn may_see_boost(&self, reader: Name, by: Name, post: usize) -> bool {
-        self.boosts.get(&(by, post)).is_some_and(|level| self.addresses(by, *level, reader))
-            && self.may_read(reader, post)
+        // An author's boost of a private post has that post's readers.
+        let is_for = |level: &Level| self.posts[post].level >= Level::Private || self.addresses(by, *level, reader);
+        self.boosts.get(&(by, post)).is_some_and(is_for) && self.may_read(reader, post)
     }
 
     fn addresses(&self, author: Name, level: Level, reader: Name) -> bool {

@@ -95,6 +95,7 @@ impl World {
                 words.push(text(&status["url"]));
                 self.linked.insert(index);
             } else {
+                self.quoted.extend((key == "quoted_status_id").then_some(index));
                 body[key] = status["id"].clone();
                 post.level = post.level.max(source.level);
                 post.is_for_members |= source.is_for_members;
@@ -243,6 +244,8 @@ impl World {
         let author = dice.pick(&AUTHORS);
         import(&self.apps[HEIR], "", &download(&self.apps[author], "archive.zip"));
         self.history.push(format!("{HEIR} imports the archive of {author}"));
+        // An imported quote is a link.
+        self.linked.extend(&self.quoted);
         if let Some(hidden) = self.model.hidden.get(author) {
             self.model.hidden.insert(HEIR, *hidden);
         }
