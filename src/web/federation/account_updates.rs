@@ -33,8 +33,9 @@ pub(super) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, actor:
     let site = fetcher.site;
     let date = date(activity, actor, site.now());
     let known = accounts::stored(site, actor.id.as_str()).await?.map(|account| account.profile()).unwrap_or_default();
-    // Only the time of its delivery says that a version without a date is the newer one.
-    let may_be_older = known.updated.is_none() && date < known.delivered;
+    // Only the time of its delivery says that a version without a date is the newer one. Dates have whole seconds.
+    let second = |time: Option<Wall>| time.map(|time| time.0 / 1_000_000);
+    let may_be_older = known.updated.is_none() && second(date) < second(known.delivered);
     let is_recent = !may_be_older && date.is_some_and(|date| fetch_may_predate(date, site.now()));
     // An older cluster has no job that could bring the change later.
     if !is_recent && site.client.supports(capability::LATE_UPDATES).await? {
