@@ -4,10 +4,9 @@
 use std::any::TypeId;
 use std::ffi::OsString;
 use std::net::SocketAddr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use clap::builder::{OsStringValueParser, PathBufValueParser, TypedValueParser};
+use clap::builder::{OsStringValueParser, PathBufValueParser, StringValueParser, TypedValueParser};
 use clap::{Arg, Command};
 
 use gaggle_base::convert::{path, text};
@@ -38,7 +37,7 @@ fn argument_as_typed(argument: Arg) -> Arg {
     } else if value == TypeId::of::<OsString>() && OPTIONAL_PATHS.contains(&id) {
         argument.value_parser(OsStringValueParser::new().map(|typed| typed_path(typed).into_os_string()))
     } else if value == TypeId::of::<String>() && TEXTS.contains(&id) {
-        argument.value_parser(OsStringValueParser::new().try_map(|typed| text::read_argument(typed.as_bytes())))
+        argument.value_parser(StringValueParser::new().map(|typed| text::of_argument(&typed)))
     } else if value == TypeId::of::<SocketAddr>() {
         argument.value_parser(|typed: &str| socket_addr(typed).ok_or("it must be IP:PORT"))
     } else {

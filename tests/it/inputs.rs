@@ -12,16 +12,14 @@ use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::{Ended, binary, run_with_bytes};
 use gaggle_testkit::processes::single::Single;
 
-/// A text of Latin-1 characters in each encoding, with various line ends.
+/// A text in each encoding, with various line ends.
 fn saved_forms(text: &str) -> Vec<Vec<u8>> {
     let dos = text.replace('\n', "\r\n");
     let mac = text.replace('\n', "\r");
     let marked = format!("\u{feff}{dos}");
     vec![
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        mac.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        dos.chars().map(|char| u8::try_from(char).unwrap()).collect(),
+        format!("\u{feff}{mac}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
         marked.into_bytes(),
         mac.into_bytes(),
     ]
@@ -51,7 +49,14 @@ async fn posts(single: &Single) -> Vec<String> {
 async fn a_topology_is_read_in_every_encoding_and_from_a_typed_path() {
     let single = Single::prepare();
     let clean = single.gaggle(&["config", "check", "--json"], b"").await.json();
-    for bytes in saved_forms(&format!("# für Zoë\n\n{}", single.topology())) {
+    let in_latin_1 = |line: &[u8]| [line, single.topology().as_bytes()].concat();
+    fs::write(single.path("garbled.toml"), in_latin_1(b"data = 'caf\xe9'\n")).unwrap();
+    let ended = single.gaggle(&["config", "check", "garbled.toml"], b"").await;
+    assert!(ended.err.contains("garbled.toml:1: the value of `data` is not UTF-8"), "{ended:?}");
+
+    for bytes in
+        saved_forms(&format!("# für Zoë\n\n{}", single.topology())).into_iter().chain([in_latin_1(b"# f\xfcr\n")])
+    {
         fs::write(single.path("home/saved.toml"), bytes).unwrap();
         assert_eq!(single.gaggle(&["config", "check", "--json", "--topology=~/saved.toml"], b"").await.json(), clean);
     }
@@ -102,11 +107,13 @@ async fn posts_and_imports_are_the_same_in_every_encoding() {
         let ids: Vec<_> = out.lines().map(|line| text(&serde_json::from_str::<Value>(line).unwrap()["id"])).collect();
         assert_eq!(ids, ["b/1", "b/4"]);
     }
-    for bytes in [&b"\xef\xbb\xbfcr\xc3\xa8me\r\n\tthree\r"[..], b"cr\xe8me\r\tthree"] {
+    for bytes in [&b"\xef\xbb\xbfcr\xc3\xa8me\r\n\tthree\r"[..], b"cr\xc3\xa8me\r\tthree"] {
         let mut command = single.program(binary());
         command.args(["post", "--id", "c", "--visibility", "Public"]).arg(OsStr::from_bytes(bytes));
         succeeded(run_with_bytes(&mut command, b"").await);
     }
+    let ended = single.gaggle(&["post", "-"], b"cr\xe8me\n").await;
+    assert!(ended.status == Some(2) && ended.err.contains("not UTF-8"), "{ended:?}");
     succeeded(single.gaggle(&["chat"], &saved_forms("où\n")[0]).await);
     let expected = ["café    one", " two", "crème\n    three", "où"];
     assert_eq!(posts(&single).await, expected);

@@ -1,22 +1,20 @@
-//! The one reader of text that comes from outside: files, standard input and arguments.
+//! The one reader of text that comes from outside: files and standard input.
 //!
-//! It yields the same lines whichever editor or shell saved them. It reads UTF-8, UTF-16 with or without a byte order mark,
-//! and Windows-1252; a line ends with LF, CRLF or CR. Every read has a size limit, which is checked before more is read.
-//! Text in any other encoding is an error, not a guess.
-
-mod encoding;
+//! It reads UTF-8, or UTF-16 with a byte order mark; a line ends with LF, CRLF or CR. Every read has a size limit, which is
+//! checked before more is read. Text in any other encoding is an error.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use encoding_rs::{Decoder, DecoderResult, UTF_8};
+
 use crate::limits::CONFIGURATION_BYTES_MAX;
-use encoding::Encoding;
 
 /// The bytes that one read asks for.
 const CHUNK_BYTES: usize = 8 << 10;
-const LF: u16 = 0x0a;
-const CR: u16 = 0x0d;
+/// Stands for what cannot be decoded. A line with a zero byte is invalid anyway, as UTF-16 without its mark has them.
+const INVALID: u8 = 0;
 /// U+FEFF, which Windows programs put at the start of a file.
 pub const BYTE_ORDER_MARK: char = '\u{feff}';
 
@@ -25,7 +23,7 @@ pub const BYTE_ORDER_MARK: char = '\u{feff}';
 pub enum InvalidLine {
     #[error("the line is longer than {0} bytes")]
     TooLong(usize),
-    #[error("the line is not valid UTF-8, UTF-16 or Windows-1252")]
+    #[error("the line is not UTF-8")]
     Encoding,
 }
 
@@ -43,102 +41,90 @@ enum Position {
 pub struct Lines<R> {
     input: R,
     line_bytes_max: usize,
+    /// `None` after the end of the input, at which a terminal could be read again.
+    decoder: Option<Decoder>,
+    /// Decoded input, and how much of it was consumed.
     buffer: Vec<u8>,
-    /// The bytes of `buffer` that were consumed.
     consumed: usize,
-    /// `None` before the first read.
-    encoding: Option<Encoding>,
     position: Position,
-    /// A terminal can be read again after its end of input, so the end is remembered.
-    is_ended: bool,
 }
 
 impl<R: Read> Lines<R> {
-    /// A reader of lines with at most so many bytes. In UTF-16, a code unit counts as one byte.
+    /// A reader of lines with at most so many bytes in UTF-8.
     pub fn new(input: R, line_bytes_max: usize) -> Self {
-        let position = Position::LineStart;
-        Self { input, line_bytes_max, buffer: Vec::new(), consumed: 0, encoding: None, position, is_ended: false }
-    }
-
-    /// The undecoded first bytes of the input. Call it before [`Self::next_line`].
-    pub fn head(&mut self) -> io::Result<&[u8]> {
-        self.encoding()?;
-        Ok(&self.buffer)
+        let decoder = Some(UTF_8.new_decoder());
+        Self { input, line_bytes_max, decoder, buffer: Vec::new(), consumed: 0, position: Position::LineStart }
     }
 
     /// The next line without its end, or `None` at the end of the input.
     pub fn next_line(&mut self) -> io::Result<Option<Result<String, InvalidLine>>> {
-        let encoding = self.encoding()?;
-        let width = encoding.unit_bytes();
         let mut line = Vec::new();
         loop {
             let rest = &self.buffer[self.consumed..];
-            if rest.len() < width {
+            if rest.is_empty() {
                 if self.fill()? {
                     continue;
                 }
-                line.append(&mut self.buffer);
-                let is_line = !line.is_empty() && self.position != Position::Skipping;
-                return Ok(is_line.then(|| decode(self.encoding.insert(encoding), &line)));
+                return Ok((!line.is_empty()).then(|| checked(&line)));
             }
             if self.position == Position::AfterCr {
                 self.position = Position::LineStart;
-                self.consumed += if encoding.unit(rest) == LF { width } else { 0 };
+                self.consumed += usize::from(rest[0] == b'\n');
                 continue;
             }
-            let end = rest.chunks_exact(width).position(|unit| matches!(encoding.unit(unit), LF | CR));
-            let length = end.unwrap_or(rest.len() / width) * width;
+
+            let end = rest.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let length = end.unwrap_or(rest.len());
             let is_skipped = self.position == Position::Skipping;
             line.extend_from_slice(if is_skipped { &[] } else { &rest[..length] });
             self.consumed += length;
-            if line.len() > self.line_bytes_max.saturating_mul(width) {
+            if line.len() > self.line_bytes_max {
                 self.position = Position::Skipping;
                 return Ok(Some(Err(InvalidLine::TooLong(self.line_bytes_max))));
             }
+
             if end.is_some() {
-                self.position =
-                    if encoding.unit(&rest[length..]) == CR { Position::AfterCr } else { Position::LineStart };
-                self.consumed += width;
+                self.position = if rest[length] == b'\r' { Position::AfterCr } else { Position::LineStart };
+                self.consumed += 1;
                 if !is_skipped {
-                    return Ok(Some(decode(self.encoding.insert(encoding), &line)));
+                    return Ok(Some(checked(&line)));
                 }
             }
         }
     }
 
-    /// The encoding, which is detected from what the first reads return.
-    fn encoding(&mut self) -> io::Result<Encoding> {
-        if let Some(encoding) = self.encoding {
-            return Ok(encoding);
-        }
-        while Encoding::needs_more(&self.buffer) && self.fill()? {}
-        Ok(*self.encoding.insert(Encoding::detect(&self.buffer)))
-    }
-
-    /// Drops the consumed bytes and reads more. Returns `false` at the end of the input.
+    /// Replaces the buffer with what the next read gives. Returns `false` after the end of the input.
     fn fill(&mut self) -> io::Result<bool> {
-        self.buffer.drain(..std::mem::take(&mut self.consumed));
+        let Some(decoder) = &mut self.decoder else { return Ok(false) };
         let mut chunk = [0; CHUNK_BYTES];
-        while !self.is_ended {
-            match self.input.read(&mut chunk) {
-                Ok(0) => self.is_ended = true,
-                Ok(read) => {
-                    self.buffer.extend_from_slice(&chunk[..read]);
-                    return Ok(true);
-                }
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
+        let length = match self.input.read(&mut chunk) {
+            Err(error) if error.kind() == ErrorKind::Interrupted => return Ok(true),
+            read => read?,
+        };
+
+        self.buffer.clear();
+        self.consumed = 0;
+        let mut rest = &chunk[..length];
+        let mut decoded = [0; CHUNK_BYTES];
+        loop {
+            let (result, read, written) = decoder.decode_to_utf8_without_replacement(rest, &mut decoded, length == 0);
+            self.buffer.extend_from_slice(&decoded[..written]);
+            rest = &rest[read..];
+            match result {
+                DecoderResult::InputEmpty => break,
+                DecoderResult::Malformed(..) => self.buffer.push(INVALID),
+                DecoderResult::OutputFull => {}
             }
         }
-        Ok(false)
+        self.decoder.take_if(|_| length == 0);
+        Ok(true)
     }
 }
 
 /// Any line may start with a byte order mark, because `cat` joins files.
-fn decode(encoding: &mut Encoding, line: &[u8]) -> Result<String, InvalidLine> {
-    let mut text = encoding.decode(line).ok_or(InvalidLine::Encoding)?;
-    text.drain(..text.len() - text.trim_start_matches(BYTE_ORDER_MARK).len());
-    Ok(text)
+fn checked(line: &[u8]) -> Result<String, InvalidLine> {
+    let text = str::from_utf8(line).ok().filter(|_| !line.contains(&INVALID)).ok_or(InvalidLine::Encoding)?;
+    Ok(text.trim_start_matches(BYTE_ORDER_MARK).to_owned())
 }
 
 /// The bytes of a whole input, unless it has more than `bytes_max`.
@@ -152,21 +138,26 @@ fn read_bytes(input: impl Read, bytes_max: usize) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads a whole input of at most `bytes_max` bytes. Each line of the result ends with LF.
-///
-/// The error has the kind `FileTooLarge` or `InvalidData` if the content is at fault.
-pub fn read(input: impl Read, bytes_max: usize) -> io::Result<String> {
-    let bytes = read_bytes(input, bytes_max)?;
-    let mut lines = Lines::new(&bytes[..], bytes_max);
+/// The text of some bytes, with LF after each line.
+fn decode(bytes: &[u8]) -> io::Result<String> {
+    let mut lines = Lines::new(bytes, usize::MAX);
     let mut text = String::new();
     let mut number = 0;
     while let Some(line) = lines.next_line()? {
         number += 1;
-        let invalid = |_| format!("line {number} is not valid UTF-8, UTF-16 or Windows-1252: save it as UTF-8");
-        text += &line.map_err(invalid).map_err(|message| io::Error::new(ErrorKind::InvalidData, message))?;
+        let invalid =
+            |_| io::Error::new(ErrorKind::InvalidData, format!("line {number} is not UTF-8: save it as UTF-8"));
+        text += &line.map_err(invalid)?;
         text.push('\n');
     }
     Ok(text)
+}
+
+/// Reads a whole input of at most `bytes_max` bytes. Each line of the result ends with LF.
+///
+/// The error has the kind `FileTooLarge` or `InvalidData` if the content is at fault.
+pub fn read(input: impl Read, bytes_max: usize) -> io::Result<String> {
+    decode(&read_bytes(input, bytes_max)?)
 }
 
 /// [`read`] for a file.
@@ -174,30 +165,23 @@ pub fn read_file(path: &Path, bytes_max: usize) -> io::Result<String> {
     read(File::open(path)?, bytes_max)
 }
 
-/// Reads a PEM file for a PEM parser: without indentation, and without the lines that cannot be decoded, which are comments.
-pub fn read_pem(path: &Path) -> io::Result<Vec<u8>> {
+/// Reads a file whose comments may be in any encoding. What cannot be decoded becomes U+FFFD.
+pub fn read_commented(path: &Path) -> io::Result<String> {
     let bytes = read_bytes(File::open(path)?, CONFIGURATION_BYTES_MAX)?;
-    let mut lines = Lines::new(&bytes[..], CONFIGURATION_BYTES_MAX);
-    let mut pem = Vec::new();
-    while let Some(line) = lines.next_line()? {
-        pem.extend(line.unwrap_or_default().trim().bytes().chain([b'\n']));
-    }
-    Ok(pem)
+    decode(UTF_8.decode(&bytes).0.as_bytes())
 }
 
-/// Decodes a command-line argument, which may come from `"$(cat FILE)"`.
-pub fn read_argument(bytes: &[u8]) -> Result<String, &'static str> {
-    if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
-        return Err("the shell removes the zero bytes of UTF-16 text; use \"$(iconv -f UTF-16 -t UTF-8 FILE)\"");
-    }
-    let mut text = read(bytes, bytes.len()).map_err(|_| "it is not valid UTF-8 or Windows-1252")?;
-    match bytes.last() {
-        Some(b'\n') => {}
-        // The shell removes final LFs, but stops at a CR.
-        Some(b'\r') => text.truncate(text.trim_end_matches('\n').len()),
-        Some(_) | None => drop(text.pop()),
-    }
-    Ok(text)
+/// Reads a PEM file for a PEM parser, which allows no indentation.
+pub fn read_pem(path: &Path) -> io::Result<Vec<u8>> {
+    Ok(read_commented(path)?.lines().flat_map(|line| line.trim().bytes().chain([b'\n'])).collect())
+}
+
+/// A command-line argument, which may come from `"$(cat FILE)"`, with LF between its lines.
+pub fn of_argument(typed: &str) -> String {
+    let text = typed.trim_start_matches(BYTE_ORDER_MARK).replace("\r\n", "\n");
+    // The shell removes final LFs, but stops at a CR.
+    let text = if text.ends_with('\r') { text.trim_end_matches(['\r', '\n']) } else { &text };
+    text.replace('\r', "\n")
 }
 
 #[cfg(test)]

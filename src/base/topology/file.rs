@@ -6,11 +6,10 @@ use std::path::Path;
 use super::model::Topology;
 use super::settings::Settings;
 use crate::convert::{path, text};
-use crate::limits::CONFIGURATION_BYTES_MAX;
 
 /// Reads the text of a topology file.
 pub fn read_text(file: &Path) -> io::Result<String> {
-    text::read_file(file, CONFIGURATION_BYTES_MAX)
+    text::read_commented(file)
 }
 
 /// Replaces the paths that were parsed from `file` by [what they mean](path::as_meant) on this machine.

@@ -82,6 +82,10 @@ fn fold_table(table: &mut DeTable<'_>, source: &Source<'_>) -> Result<(), Topolo
     for (key, mut value) in std::mem::take(table) {
         let span = key.span();
         let name = key.get_ref().trim().to_ascii_lowercase().replace('-', "_");
+        // A garbled path could lead to an empty store.
+        if value.get_ref().as_str().is_some_and(|text| text.contains(char::REPLACEMENT_CHARACTER)) {
+            return Err(source.error(span, format!("the value of `{name}` is not UTF-8: save the file as UTF-8")));
+        }
         fold_value(&name, value.get_mut(), source)?;
         if table.insert(Spanned::new(span.clone(), name.clone().into()), value).is_some() {
             return Err(source.error(span, format!("`{name}` appears in two spellings: use one throughout")));

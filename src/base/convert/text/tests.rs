@@ -1,4 +1,4 @@
-//! The same text in every encoding, and input that must not be guessed at.
+//! The same text in UTF-8 and UTF-16, and input that is neither.
 
 use encoding_rs::{EUC_KR, GBK, KOI8_R, SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
 
@@ -33,8 +33,8 @@ fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 }
 
 fn unicode_forms(text: &str) -> Vec<Vec<u8>> {
-    let forms = |text: String| [utf16(&text, u16::to_le_bytes), utf16(&text, u16::to_be_bytes), text.into_bytes()];
-    [text.to_owned(), format!("\u{feff}{text}")].into_iter().flat_map(forms).collect()
+    let marked = format!("\u{feff}{text}");
+    vec![utf16(&marked, u16::to_le_bytes), utf16(&marked, u16::to_be_bytes), marked.into_bytes(), text.into()]
 }
 
 #[test]
@@ -44,22 +44,11 @@ fn every_encoding_and_line_end_gives_the_same_lines() {
     {
         for end in ["\n", "\r\n", "\r"] {
             let text = clean.replace('\n', end);
-            let (western, _, is_lossy) = WINDOWS_1252.encode(&text);
-            for bytes in unicode_forms(&text).into_iter().chain((!is_lossy).then(|| western.to_vec())) {
+            for bytes in unicode_forms(&text) {
                 assert_eq!(read(&bytes[..], 1 << 10).unwrap(), clean, "{bytes:x?}");
             }
         }
     }
-}
-
-#[test]
-fn windows_1252_that_is_also_valid_utf_8_is_not_misread() {
-    for clean in ["Viel Spaß…\n", "Größe egal\nplain\nJOSÉ’S BAR\nÉTÉ… CAFÉ”\n"] {
-        assert_eq!(read(&WINDOWS_1252.encode(clean).0[..], 1 << 10).unwrap(), clean);
-    }
-    // `cat` joins files in both encodings.
-    let joined = [&WINDOWS_1252.encode("Größe\n").0, "привет, café\n5 kΩ\n".as_bytes()].concat();
-    assert_eq!(read(&joined[..], 1 << 10).unwrap(), "Größe\nпривет, café\n5 kΩ\n");
 }
 
 #[test]
@@ -90,7 +79,7 @@ fn limits_apply_before_the_rest_is_read() {
     assert_eq!((error.kind(), error.to_string().contains("4 KiB")), (ErrorKind::FileTooLarge, true));
     let text = format!("four\r\n{}\r\n12345\nlast", "x".repeat(3 * CHUNK_BYTES));
     let too_long = || Err(InvalidLine::TooLong(4));
-    for bytes in unicode_forms(&text).into_iter().take(3) {
+    for bytes in unicode_forms(&text) {
         assert_eq!(lines(&bytes[..], 4), [Ok("four".into()), too_long(), too_long(), Ok("last".into())]);
     }
 }
@@ -98,30 +87,23 @@ fn limits_apply_before_the_rest_is_read() {
 #[test]
 fn other_encodings_and_damaged_text_are_errors() {
     let pages = [(WINDOWS_1251, "привет"), (KOI8_R, "добрый день"), (SHIFT_JIS, "テスト"), (SHIFT_JIS, "こんにちは")];
-    let pages = pages.into_iter().chain([(GBK, "你好世界"), (EUC_KR, "안녕하세요")]);
-    let damaged = [&b"caf\xc3\xa9 cr\xc3"[..], b"\xef\xbb\xbfcaf\xe9", b"\xff\xfe\0\xd8a\0", b"\xff\xfe\0\0a\0\0\0"];
+    let pages = pages.into_iter().chain([(GBK, "你好世界"), (EUC_KR, "안녕하세요"), (WINDOWS_1252, "Größe")]);
+    let damaged =
+        [&b"caf\xc3\xa9 cr\xc3"[..], b"\xef\xbb\xbfcaf\xe9", b"\xff\xfe\0\xd8a\0", b"\xff\xfe\0\0a\0\0\0", b"h\0i\0"];
     for bytes in pages.map(|(page, text)| page.encode(text).0.to_vec()).chain(damaged.map(<[u8]>::to_vec)) {
         assert_eq!(lines(&bytes[..], 100), [Err(InvalidLine::Encoding)], "{bytes:x?}");
     }
-    assert!(read(&b"ok\n\x81\n"[..], 100).unwrap_err().to_string().starts_with("line 2 is not valid"));
-}
-
-#[test]
-fn a_stray_control_character_does_not_make_utf16() {
-    for text in ["hi\0\n", "odd\0\nmore\n", "a\u{7}b\n", "one\0two\0three\0\n"] {
-        assert_eq!(read(text.as_bytes(), 100).unwrap(), text);
-    }
+    assert!(read(&b"ok\n\x81\n"[..], 100).unwrap_err().to_string().starts_with("line 2 is not UTF-8"));
 }
 
 #[test]
 fn an_argument_is_read_like_the_file_that_it_came_from() {
-    for (bytes, text) in [
-        (&b"\xef\xbb\xbfone\r\ntwo\r\n\r"[..], "one\ntwo"),
-        (b"caf\xe9\rtwo", "café\ntwo"),
-        (b" as it is \n", " as it is \n"),
-        (b"", ""),
+    for (typed, text) in [
+        ("\u{feff}one\r\ntwo\r\n\r", "one\ntwo"),
+        ("café\rtwo", "café\ntwo"),
+        (" as it is \n", " as it is \n"),
+        ("", ""),
     ] {
-        assert_eq!(read_argument(bytes).as_deref(), Ok(text));
+        assert_eq!(of_argument(typed), text);
     }
-    assert!(read_argument(b"\xff\xfehi").unwrap_err().contains("iconv"));
 }

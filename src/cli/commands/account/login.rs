@@ -217,7 +217,7 @@ async fn log_in(
                 |failure: Failure| Failure::new(failure.kind, format!("{}; {hint}", failure.message)).hint(hint);
             return Ok((session, logged_in.map_err(explain)));
         }
-        let code = read("Two-factor code: ")?.text;
+        let code = read("Two-factor code: ")?.text()?;
         logged_in = session.login_as_device(&name.shown, with_second_factor(op.clone(), Some(&code))?).await;
     }
     Ok((session, logged_in))

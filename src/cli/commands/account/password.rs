@@ -1,6 +1,6 @@
 //! `password`: what apps and browsers log in with.
 
-use std::io::{IsTerminal, stdin};
+use std::io::{BufRead, IsTerminal, stdin};
 
 use clap::Args;
 use serde_json::json;
@@ -63,8 +63,8 @@ fn check_length(password: String) -> Result<String, Failure> {
 
 /// Asks for a new one, on a terminal twice.
 fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failure> {
-    let password = check_length(read(&format!("New password for {name} at {cluster}: "))?.text)?;
-    match stdin().is_terminal() && read("Repeat password: ")?.text != password {
+    let password = check_length(read(&format!("New password for {name} at {cluster}: "))?.text()?)?;
+    match stdin().is_terminal() && read("Repeat password: ")?.text()? != password {
         true => Err(Failure::usage("the passwords do not match: nothing was changed")),
         false => Ok(password),
     }
@@ -72,15 +72,19 @@ fn ask(ProfileFile { name, cluster, .. }: &ProfileFile) -> Result<String, Failur
 
 /// A password that was typed or piped.
 pub(crate) struct Entered {
-    pub(crate) text: String,
+    text: Result<String, InvalidLine>,
     /// The undecoded bytes before the first LF, which earlier releases took as the password.
     undecoded: Option<String>,
 }
 
 impl Entered {
+    pub(crate) fn text(self) -> Result<String, Failure> {
+        self.text.map_err(unreadable)
+    }
+
     /// What may be stored for it, the likeliest first.
     pub(crate) fn spellings(self) -> Vec<String> {
-        let mut spellings = password_spellings(&self.text);
+        let mut spellings = self.text.as_deref().map(password_spellings).unwrap_or_default();
         spellings.extend(self.undecoded.filter(|undecoded| !spellings.contains(undecoded)));
         spellings
     }
@@ -93,14 +97,18 @@ pub(crate) fn read(prompt: &str) -> Result<Entered, Failure> {
         false => Failure::failed(format!("cannot read the password: {error}")),
     };
     if stdin().is_terminal() {
-        return Ok(Entered { text: rpassword::prompt_password(prompt).map_err(failed)?, undecoded: None });
+        return Ok(Entered { text: Ok(rpassword::prompt_password(prompt).map_err(failed)?), undecoded: None });
     }
-    let mut lines = Lines::new(stdin(), LINE_BYTES_MAX);
-    let first = lines.head().map_err(failed)?.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let mut input = stdin().lock();
+    let first = input.fill_buf().map_err(failed)?.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let undecoded = std::str::from_utf8(first).ok().map(|line| line.trim_end_matches('\r').to_owned());
-    match lines.next_line().map_err(failed)?.transpose() {
-        Ok(text) => Ok(Entered { text: text.unwrap_or_default(), undecoded }),
+    match Lines::new(input, LINE_BYTES_MAX).next_line().map_err(failed)?.unwrap_or(Ok(String::new())) {
         Err(InvalidLine::TooLong(_)) => Err(too_long()),
-        Err(error @ InvalidLine::Encoding) => Err(Failure::failed(format!("cannot read the password: {error}"))),
+        Err(error) if undecoded.is_none() => Err(unreadable(error)),
+        text => Ok(Entered { text, undecoded }),
     }
+}
+
+fn unreadable(error: InvalidLine) -> Failure {
+    Failure::failed(format!("cannot read the password: {error}"))
 }

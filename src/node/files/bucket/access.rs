@@ -57,7 +57,7 @@ impl Variables {
     fn parse(text: &str) -> Self {
         let mut variables = BTreeMap::new();
         let mut is_default = true;
-        for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
+        for line in text.lines().map(str::trim) {
             if line.starts_with('[') {
                 is_default = line == "[default]";
             } else if let Some((name, value)) = line.split_once('=').filter(|_| is_default) {
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn both_kinds_of_file_give_a_key() {
         let environment =
-            "\u{feff}export AWS_ACCESS_KEY_ID=\"id\"\r\n# AWS_REGION=no\r\nAWS_SECRET_ACCESS_KEY=a=\r\nAWS_REGION=r";
+            "export AWS_ACCESS_KEY_ID=\"id\"\r\n# AWS_REGION=no\r\nAWS_SECRET_ACCESS_KEY=a=\r\nAWS_REGION=r";
         let profiles =
             "[default]\naws_access_key_id = id\naws_secret_access_key = a=\nregion = r\n[other]\nregion = no";
         for variables in [environment, profiles].map(Variables::parse) {
