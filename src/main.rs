@@ -1,4 +1,4 @@
-//! Hands the arguments to `cli` and turns its result into an exit status.
+//! Hands the arguments to the command line and turns its result into an exit status.
 
 use std::process::ExitCode;
 
@@ -11,5 +11,5 @@ fn main() -> ExitCode {
     // kernel that knows no huge pages refuses, which is as good.
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     gaggle_net::version::set(env!("GAGGLE_VERSION"));
-    gaggle::cli::run(std::env::args_os())
+    gaggle_cli::run(std::env::args_os().collect(), gaggle_web_api::routes)
 }

@@ -10,30 +10,30 @@ use std::fmt::Debug;
 use std::net::Ipv4Addr;
 
 use gaggle::client::v2;
-use gaggle::convert;
-use gaggle::core::io::{Input, Output, Rank};
-use gaggle::core::node::{Node, NodeConfig};
-use gaggle::error::{ErrorCode, Refusal};
-use gaggle::id::{ClientId, EntryId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
-use gaggle::limits;
-use gaggle::service::admission::WriteOp;
-use gaggle::service::commit::{EntryBatch, Write, WriteId, WriterMark};
-use gaggle::service::entry::Entry;
-use gaggle::service::kind::Payload;
-use gaggle::service::log_digest::{self, Compared, LogDigest};
-use gaggle::service::post::Post;
-use gaggle::service::query::{LiveList, PostList, Question};
-use gaggle::service::register::Register;
-use gaggle::service::snapshot::Part;
-use gaggle::store::{MemoryStore, Store};
-use gaggle::time::{Hlc, Instant, Now, Wall};
-use gaggle::topology::Topology;
-use gaggle::wire::Versions;
-use gaggle::wire::client::{ClientFrame, FeedFrame, Request, RequestBody, Response, ServerFrame};
-use gaggle::wire::frame;
-use gaggle::wire::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, PrimaryStatus};
-use gaggle::wire::peer::{PeerHello, PeerMessage, ReceiverMessage, SenderMessage};
-use gaggle::wire::report::{Difference, HostHealth, HostReport};
+use gaggle_base::convert;
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::id::{ClientId, EntryId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
+use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Instant, Now, Wall};
+use gaggle_base::topology::Topology;
+use gaggle_engine::core::io::{Input, Output, Rank};
+use gaggle_engine::core::node::{Node, NodeConfig};
+use gaggle_engine::service::admission::WriteOp;
+use gaggle_engine::service::commit::{EntryBatch, Write, WriteId, WriterMark};
+use gaggle_engine::service::entry::Entry;
+use gaggle_engine::service::kind::Payload;
+use gaggle_engine::service::log_digest::{self, Compared, LogDigest};
+use gaggle_engine::service::post::Post;
+use gaggle_engine::service::query::{LiveList, PostList, Question};
+use gaggle_engine::service::register::Register;
+use gaggle_engine::service::snapshot::Part;
+use gaggle_engine::wire::Versions;
+use gaggle_engine::wire::client::{ClientFrame, FeedFrame, Request, RequestBody, Response, ServerFrame};
+use gaggle_engine::wire::frame;
+use gaggle_engine::wire::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, PrimaryStatus};
+use gaggle_engine::wire::peer::{PeerHello, PeerMessage, ReceiverMessage, SenderMessage};
+use gaggle_engine::wire::report::{Difference, HostHealth, HostReport};
+use gaggle_node::store::{MemoryStore, Store};
 use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -86,7 +86,7 @@ fn view() -> HostView {
         fitness: Fitness::Ready,
         sessions: 1,
         vector: vector(),
-        digest: gaggle::id::Digest::default(),
+        digest: gaggle_base::id::Digest::default(),
         entries: 9,
         disk_bytes: 10,
         topology: 11,
@@ -117,7 +117,7 @@ fn samples() -> Vec<Vec<u8>> {
         fitness: Fitness::Ready,
         sessions: 1,
         vector: vector(),
-        digest: gaggle::id::Digest::default(),
+        digest: gaggle_base::id::Digest::default(),
         entries: 9,
         disk_bytes: 10,
     };
@@ -133,7 +133,7 @@ fn samples() -> Vec<Vec<u8>> {
         number: 7,
         view: Some(view()),
     };
-    let digest = LogDigest { upto: EntryId { origin: origin(), seq: Seq(1_024) }, digest: gaggle::id::Digest(7) };
+    let digest = LogDigest { upto: EntryId { origin: origin(), seq: Seq(1_024) }, digest: gaggle_base::id::Digest(7) };
     let differing = vec![Difference { upto: digest.upto, with: "lenss4".parse().unwrap() }];
     let hello = PeerHello { versions: Versions::OURS, cluster: "lenss".into(), boot_id: 1 };
     vec![
@@ -186,7 +186,7 @@ fn snapshot() -> Vec<u8> {
     let store = store();
     commit(&store, Write::Batch(run()));
     let mut chunk = Vec::new();
-    store.read(&mut |rows| chunk = gaggle::service::snapshot::read_chunk(rows, &[], 1 << 20).bytes).unwrap();
+    store.read(&mut |rows| chunk = gaggle_engine::service::snapshot::read_chunk(rows, &[], 1 << 20).bytes).unwrap();
     chunk
 }
 

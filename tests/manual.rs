@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use gaggle::topology::Topology;
+use gaggle_base::topology::Topology;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 const README_WORDS_MAX: usize = 1_000;

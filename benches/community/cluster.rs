@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use gaggle::service::rows::Table;
-use gaggle::store::{LmdbStore, Store};
+use gaggle_engine::service::rows::Table;
+use gaggle_node::store::{LmdbStore, Store};
 use rustix::fs::{Advice, fadvise};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gaggle::service::set::{Setting, Value};
+use gaggle_engine::service::set::{Setting, Value};
 
 use crate::load::Random;
 use crate::seed::{Accounts, Seeder};

@@ -89,7 +89,7 @@ struct Options {
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// The cluster version of the seeded store. Lower it for an older binary.
-    #[arg(long, default_value_t = gaggle::wire::VERSION, value_parser = value_parser!(u16).range(1..=i64::from(gaggle::wire::VERSION)))]
+    #[arg(long, default_value_t = gaggle_engine::wire::VERSION, value_parser = value_parser!(u16).range(1..=i64::from(gaggle_engine::wire::VERSION)))]
     cluster_version: u16,
     /// A folder that keeps seeded stores for later runs. Seeding is fastest on tmpfs. Clusters run in TMPDIR.
     #[arg(long)]

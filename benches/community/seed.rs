@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use gaggle::client::token_key;
 use gaggle::client::v2::remote::{Body, Federated, RemoteActor, RemoteContent, RemotePost, RemoteProfile, remote_key};
 use gaggle::client::v2::{self, Collection, key_of};
-use gaggle::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
-use gaggle::limits::CUT_ENTRIES_MAX;
-use gaggle::service::commit::{EntryBatch, StoreState, Write, WriteId, WriterMark};
-use gaggle::service::kind::Payload;
-use gaggle::service::post::{Post, PostId};
-use gaggle::service::register::Register;
-use gaggle::service::set::{Set, Setting, Subject, Value};
-use gaggle::store::{LmdbStore, Store, StoreIdentity};
-use gaggle::time::{Hlc, Wall};
+use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
+use gaggle_base::limits::CUT_ENTRIES_MAX;
+use gaggle_base::time::{Hlc, Wall};
+use gaggle_engine::service::commit::{EntryBatch, StoreState, Write, WriteId, WriterMark};
+use gaggle_engine::service::kind::Payload;
+use gaggle_engine::service::post::{Post, PostId};
+use gaggle_engine::service::register::Register;
+use gaggle_engine::service::set::{Set, Setting, Subject, Value};
+use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
 use tokio::time::Instant;
 
 use crate::cluster::copy;
@@ -241,7 +241,7 @@ impl Seeder {
         let id = EntryId { origin: self.origin, seq: Seq(self.entries) };
         let user = self.users[account as usize];
         // The fields of an entry. Its public type has only the payloads of version 1.
-        self.uncommitted.push(gaggle::convert::encode(&(
+        self.uncommitted.push(gaggle_base::convert::encode(&(
             id,
             Hlc::at(at),
             user,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gaggle::service::set::{Setting, Value};
+use gaggle_engine::service::set::{Setting, Value};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;

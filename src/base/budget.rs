@@ -43,7 +43,6 @@ impl<K: Ord> Budget<K> {
     }
 
     /// The whole amount, how much of it this user has left, and the time until all of it is refilled.
-    #[doc(hidden)]
     pub fn level(&self, now: Instant, user: &K) -> (u64, u64, Duration) {
         let refill = self.refilled_after(now, user, 0).since(now);
         let used = (refill.as_nanos() * u128::from(self.amount)).div_ceil(self.period.as_nanos().max(1));
@@ -72,7 +71,6 @@ impl<K: Ord> Budget<K> {
 
 /// How many of something each one has. Who has none takes no room.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Counts<K> {
     each: BTreeMap<K, usize>,
     total: usize,
@@ -85,19 +83,23 @@ impl<K> Default for Counts<K> {
 }
 
 impl<K: Ord> Counts<K> {
+    /// The count of a key.
     pub fn of(&self, key: &K) -> usize {
         self.each.get(key).copied().unwrap_or_default()
     }
 
+    /// The sum of all counts.
     pub fn total(&self) -> usize {
         self.total
     }
 
+    /// Counts a key once more.
     pub fn add(&mut self, key: K) {
         *self.each.entry(key).or_default() += 1;
         self.total += 1;
     }
 
+    /// Takes one [`Self::add`] back.
     pub fn remove(&mut self, key: &K) {
         match self.each.get_mut(key) {
             Some(1) => drop(self.each.remove(key)),

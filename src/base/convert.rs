@@ -3,11 +3,8 @@
 //! A conversion of our own value cannot fail. If one does, the process ends with the reason: an empty or wrong value in
 //! its place would be stored and sent to other hosts. Bytes from outside may be anything, so [`decode`] gives an error.
 
-#[doc(hidden)]
 pub mod path;
-#[doc(hidden)]
 pub mod spreadsheet;
-#[doc(hidden)]
 pub mod text;
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -20,7 +17,6 @@ use serde::{Deserialize, Serialize};
 compile_error!("gaggle maps its store into memory and needs a 64-bit machine");
 
 /// Most values fit, so that their bytes are not moved to a larger place again and again.
-#[doc(hidden)]
 pub const USUAL_BYTES: usize = 256;
 
 /// The bytes of a value, on the wire and on disk.
@@ -41,15 +37,16 @@ pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
 }
 
 /// For `#[serde(with)]`: a list of byte strings, each copied whole. Its bytes are the same as without.
-#[doc(hidden)]
 pub mod byte_strings {
     use serde::{Deserialize, Deserializer, Serializer};
     use serde_bytes::{ByteBuf, Bytes};
 
+    /// Writes the list.
     pub fn serialize<S: Serializer>(all: &[Vec<u8>], serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(all.iter().map(|bytes| Bytes::new(bytes)))
     }
 
+    /// Reads the list.
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Vec<u8>>, D::Error> {
         Ok(Vec::<ByteBuf>::deserialize(deserializer)?.into_iter().map(ByteBuf::into_vec).collect())
     }
@@ -81,14 +78,12 @@ pub fn to_usize(number: impl Into<u64>) -> usize {
 }
 
 /// A text without the control characters that no post may have: nobody sees them. Tabs become spaces.
-#[doc(hidden)]
 pub fn plain(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace(['\r', '\u{b}'], "\n").replace('\t', "    ");
     text.replace(|char: char| char.is_control() && char != '\n', "")
 }
 
 /// Whether nobody sees a character, or it turns the text around it. Those that join letters and emojis are needed.
-#[doc(hidden)]
 pub fn is_unseen(char: char) -> bool {
     let is_format = matches!(char, '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
     // Letters without a shape.
@@ -98,7 +93,6 @@ pub fn is_unseen(char: char) -> bool {
 
 /// `concat` for the keys that most requests build. It is inlined, and copies parts of a fixed width without calling `memcpy`.
 #[inline]
-#[doc(hidden)]
 pub fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
     let mut key = Vec::with_capacity(parts.iter().map(|part| part.len()).sum());
     for part in parts {
@@ -108,7 +102,6 @@ pub fn join<const N: usize>(parts: [&[u8]; N]) -> Vec<u8> {
 }
 
 /// `name@domain` as it is compared: in lowercase, and with an international domain in ASCII.
-#[doc(hidden)]
 pub fn folded_handle(handle: &str) -> String {
     let international = handle.split_once('@').filter(|(_, domain)| !domain.is_ascii());
     let ascii =
@@ -117,7 +110,6 @@ pub fn folded_handle(handle: &str) -> String {
 }
 
 /// An e-mail address with its domain in ASCII, and in Unicode.
-#[doc(hidden)]
 pub fn address_spellings(address: &str) -> [String; 2] {
     let both = address.rsplit_once('@').and_then(|(name, domain)| {
         let ascii = if domain.is_ascii() { domain.to_owned() } else { idna::domain_to_ascii(domain).ok()? };
@@ -127,7 +119,6 @@ pub fn address_spellings(address: &str) -> [String; 2] {
 }
 
 /// Whether two e-mail addresses are equal, apart from their case and the spelling of their domain.
-#[doc(hidden)]
 pub fn is_same_address(one: &str, other: &str) -> bool {
     address_spellings(one)[0].eq_ignore_ascii_case(&address_spellings(other)[0])
 }

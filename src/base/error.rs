@@ -8,11 +8,9 @@
 use serde::{Deserialize, Serialize};
 
 /// Why a post is not found.
-#[doc(hidden)]
 pub const WHY_MISSING: &str = "it was deleted, has expired, or is on a host that is down";
 
 /// What to do about a host whose data is damaged or wrong. An empty folder where no other host has the data would lose it all.
-#[doc(hidden)]
 pub const REPLACE_DATA: &str = "it is replaced automatically once another host with its data is reachable (see `gaggle events`). Otherwise restore a backup with `gaggle backup restore`";
 
 /// What to do with a request that got an error code.
@@ -119,19 +117,16 @@ error_codes! {
 
 impl ErrorCode {
     /// Whether the cluster may be too old for the request. A server that cannot decode one reports it as invalid.
-    #[doc(hidden)]
     pub const fn may_need_upgrade(self) -> bool {
         matches!(self, Self::NeedsUpgrade | Self::BadRequest)
     }
 
     /// Whether the write would have changed nothing.
-    #[doc(hidden)]
     pub const fn is_no_change(self) -> bool {
         matches!(self, Self::AlreadyJoined | Self::NotJoined)
     }
 
     /// Whether it reports an unknown account or object, which a host with more entries may know.
-    #[doc(hidden)]
     pub const fn is_of_unknown(self) -> bool {
         matches!(
             self,
@@ -177,7 +172,6 @@ macro_rules! reasons {
     ($($name:ident: $code:ident, $text:literal;)*) => {
         /// Why a request was rejected, in more detail than its [`ErrorCode`].
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[doc(hidden)]
         pub enum Reason { $(#[doc = $text] $name,)* }
 
         impl Reason {
@@ -233,7 +227,6 @@ impl From<Reason> for Refusal {
 
 impl Refusal {
     /// The typed reason, if the error has one.
-    #[doc(hidden)]
     pub fn reason(&self) -> Option<Reason> {
         Reason::decode(&self.message).filter(|reason| reason.code() == self.code)
     }

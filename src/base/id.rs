@@ -6,7 +6,6 @@
 
 mod entry;
 mod name;
-#[doc(hidden)]
 pub mod spelling;
 mod vector;
 
@@ -16,7 +15,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Hlc;
 pub use entry::{EntryId, Epoch, Origin, Seq};
-#[doc(hidden)]
 pub use name::is_word;
 pub use name::{Hashtag, HostId, InvalidName, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName};
 pub use vector::VersionVector;

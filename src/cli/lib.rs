@@ -20,7 +20,6 @@ mod failure;
 mod folder_owner;
 mod input;
 mod journal;
-mod log_filter;
 mod options;
 mod output;
 mod posts;

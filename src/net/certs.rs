@@ -97,7 +97,6 @@ pub struct Keyring {
 
 impl Keyring {
     /// The path of a process's private key, on its own machine.
-    #[doc(hidden)]
     pub fn private_key(folder: &Path, id: ProcessId) -> PathBuf {
         folder.join("private").join(format!("{id}.key"))
     }
@@ -117,7 +116,6 @@ impl Keyring {
     }
 
     /// The folder that it reads.
-    #[doc(hidden)]
     pub fn folder(&self) -> &Path {
         &self.folder
     }

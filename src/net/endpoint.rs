@@ -156,13 +156,11 @@ impl NodeEndpoint {
     }
 
     /// The sender of pulses for a connection that this endpoint has opened.
-    #[doc(hidden)]
     pub fn pulse_sender(&self, link: &Link) -> Option<PulseSender> {
         PulseSender::new(Arc::clone(&self.socket), link.connection())
     }
 
     /// The pulses of a connection that this endpoint has accepted.
-    #[doc(hidden)]
     pub fn pulses(&self, link: &Link) -> Option<mpsc::Receiver<Pulse>> {
         self.pulses.subscribe(link.connection())
     }
@@ -214,7 +212,6 @@ impl ClientEndpoint {
     }
 
     /// As [`Self::dial`], but waits while this endpoint has many handshakes with that address.
-    #[doc(hidden)]
     pub async fn dial_queued(
         &self,
         addr: SocketAddr,
@@ -228,7 +225,6 @@ impl ClientEndpoint {
     }
 
     /// Connects to a process for the file protocol, with the key of a process.
-    #[doc(hidden)]
     pub async fn dial_files(&self, addr: SocketAddr, pinned: PublicKey, own: &Identity) -> Result<Link, DialError> {
         let here = |error: tls::ConfigError| DialError::Local { addr, why: error.to_string() };
         let key = own.certified().map_err(|error| here(error.into()))?;
@@ -288,7 +284,7 @@ async fn dial(
     Ok(Link::new(Meter::new(connection), alpn, peer_key))
 }
 
-#[doc(hidden)]
+/// Opens a QUIC connection with this configuration.
 pub async fn connect(
     endpoint: &Endpoint,
     addr: SocketAddr,

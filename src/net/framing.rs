@@ -109,7 +109,6 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// As [`Self::read_in_parts`], with another decoder.
-    #[doc(hidden)]
     pub async fn read_with<T>(
         &mut self,
         decode: Decoder<T>,

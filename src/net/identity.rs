@@ -131,7 +131,6 @@ impl Identity {
     }
 
     /// The key with these secret bytes.
-    #[doc(hidden)]
     pub fn from_secret(secret: &[u8; 32]) -> Result<Self, IdentityError> {
         Self::from_pkcs8([&PKCS8_PREFIX[..], &secret[..]].concat().into())
             .map_err(|error| IdentityError::Crypto(error.to_string()))

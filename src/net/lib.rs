@@ -20,7 +20,6 @@ pub mod identity;
 pub mod link;
 mod local_status;
 mod memory;
-#[doc(hidden)]
 pub mod nat;
 pub mod places;
 mod pulses;
@@ -29,37 +28,28 @@ mod receive_first;
 mod resolve;
 mod severable;
 mod socket;
-#[doc(hidden)]
 pub mod tasks;
 #[cfg(test)]
 mod tests;
 mod tls;
 mod transport;
-#[doc(hidden)]
 pub mod version;
 
 pub use certs::{CertError, Keyring};
 pub use close::{CloseCode, CloseReason};
 pub use endpoint::{ClientEndpoint, DialError, NodeEndpoint};
 pub use framing::{FrameReader, FrameSender, FrameWriter, ReadError, SendError, WriteError};
-#[doc(hidden)]
 pub use handover::Handover;
 pub use identity::{Identity, IdentityError};
 pub use link::{Alpn, DatagramError, Link, OpenError};
-#[doc(hidden)]
 pub use local_status::LocalStatus;
-#[doc(hidden)]
 pub use memory::{MeteredStream, Usage};
 pub use places::{Place, Places};
-#[doc(hidden)]
 pub use pulses::PulseSender;
 pub use random::{NoRandomness, random_bytes};
-#[doc(hidden)]
 pub use resolve::{effective_topology, lookup, parse_topology};
-#[doc(hidden)]
 pub use severable::severable;
 pub use socket::BindError;
-#[doc(hidden)]
 pub use socket::bind;
 
 pub use quinn::{RecvStream, SendStream};

@@ -105,7 +105,6 @@ impl Link {
     }
 
     /// Whether this connection between processes speaks the file protocol.
-    #[doc(hidden)]
     pub fn carries_files(&self) -> bool {
         let data = self.meter.connection.handshake_data().and_then(|data| data.downcast::<HandshakeData>().ok());
         data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN_FILES))
@@ -124,20 +123,17 @@ impl Link {
 
     /// The network whose limits this client counts against. It comes from the address of the handshake, because a later
     /// address may be forged.
-    #[doc(hidden)]
     pub fn network(&self) -> IpAddr {
         self.place.as_ref().map_or_else(|| convert::network(self.remote_addr().ip()), |place| *place.user())
     }
 
     /// Waits for as long as QUIC keeps this connection's state after it closes. The peer can stretch that to hours by
     /// acknowledging late, so the connection must keep its slot until then.
-    #[doc(hidden)]
     pub async fn drained(&self) {
         sleep(self.meter.connection.rtt().saturating_mul(DRAIN_ROUND_TRIPS)).await;
     }
 
     /// Returns, with the reason, when the other side makes quinn keep memory for too long, or without a limit.
-    #[doc(hidden)]
     pub async fn wastes_memory(&self) -> &'static str {
         let mut before = (0, 0);
         loop {
@@ -155,32 +151,27 @@ impl Link {
     }
 
     /// The account of the memory that this connection uses.
-    #[doc(hidden)]
     pub fn usage(&self) -> Arc<Usage> {
         Arc::clone(&self.meter.usage)
     }
 
     /// Wraps a stream so that reading from it reduces the connection's usage. Frames of unwrapped streams stay charged.
-    #[doc(hidden)]
     pub fn metered(&self, stream: RecvStream) -> MeteredStream {
         MeteredStream { stream, usage: self.usage() }
     }
 
     /// Limits the unacknowledged bytes, which the connection must buffer until the peer has received them.
-    #[doc(hidden)]
     pub fn limit_sent(&self, bytes: u64) {
         self.meter.connection.set_send_window(bytes);
     }
 
     /// Trusts the peer as a process of the cluster: enlarges the receive window, and stops charging it for memory.
-    #[doc(hidden)]
     pub fn widen(&self) {
         self.meter.usage.on_process();
         self.meter.connection.set_receive_window(super::transport::RECEIVE_WINDOW_BYTES.into());
     }
 
     /// Lets the other side have `count` bidirectional streams open at a time.
-    #[doc(hidden)]
     pub fn allow_streams(&self, count: usize) {
         self.meter.connection.set_max_concurrent_bi_streams(u32::try_from(count).unwrap_or(u32::MAX).into());
     }

@@ -84,7 +84,6 @@ impl LocalStatus {
     }
 
     /// Adds one to a measurement.
-    #[doc(hidden)]
     pub fn count(&self, name: &'static str) {
         self.parts.send_modify(|parts| *parts.gauges.entry(name).or_default() += 1);
     }
@@ -116,21 +115,18 @@ impl LocalStatus {
     }
 
     /// The time by which data expires. Nothing does while the store is suspect, or the node does not respond.
-    #[doc(hidden)]
     pub async fn expiry_time(&self) -> SteadyTime {
         self.cluster().await.filter(|health| !health.is_suspect()).unwrap_or_default().steady
     }
 
     /// Whether the store is suspect, or its node cannot deny that because it is too busy or has just started. A gateway
     /// without a node has no such store.
-    #[doc(hidden)]
     pub async fn may_be_suspect(&self) -> bool {
         self.node.get().is_some()
             && self.cluster().await.is_none_or(|health| !health.is_confirmed_or_waited(CHECK_WAIT))
     }
 
     /// See [`ClusterHealth::is_confirmed`].
-    #[doc(hidden)]
     pub async fn is_store_confirmed(&self) -> bool {
         self.cluster().await.is_some_and(|health| health.is_confirmed())
     }

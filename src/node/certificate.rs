@@ -101,7 +101,6 @@ impl Certificate {
         web.tls.as_ref().map(|(cert, key)| Self { cert: base.join(cert), key: base.join(key) })
     }
 
-    #[doc(hidden)]
     pub fn load(&self) -> io::Result<KeyedChain> {
         let load = || -> Result<KeyedChain, Box<dyn Error>> {
             let chain = CertificateDer::pem_slice_iter(&read_pem(&self.cert)?).collect::<Result<_, _>>()?;
@@ -114,13 +113,11 @@ impl Certificate {
     }
 
     /// What to do if the files are unusable.
-    #[doc(hidden)]
     pub fn next_step(&self) -> String {
         format!("install a valid certificate as {}, and its key, readable by the gateway", self.cert.display())
     }
 
     /// The files of the certificate and of its key.
-    #[doc(hidden)]
     pub fn paths(&self) -> [&Path; 2] {
         [&self.cert, &self.key]
     }

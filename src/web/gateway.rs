@@ -247,7 +247,6 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
 }
 
 /// The paths that a gateway serves besides the API and files. `tests/api` looks for leaks in all of them.
-#[doc(hidden)]
 pub fn page_routes() -> Routes {
     oauth::routes().merge(federation::routes()).merge(ui::routes(&Web::default()))
 }

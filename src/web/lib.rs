@@ -35,7 +35,6 @@
 
 mod acme;
 mod alerts;
-#[doc(hidden)]
 pub mod compat;
 mod dns;
 pub mod entities;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gaggle::client::{Client, ClientError, ClientOptions, Identity, ShownPost};
-use gaggle::id::{HostId, SessionToken, VersionVector};
-use gaggle::limits;
+use gaggle_base::id::{HostId, SessionToken, VersionVector};
+use gaggle_base::limits;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;

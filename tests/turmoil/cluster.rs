@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gaggle::client::{Client, ClientOptions, ServerAddr};
-use gaggle::id::HostId;
-use gaggle::limits;
-use gaggle::net::certs::{self, Keyring};
-use gaggle::net::{Identity, NodeEndpoint};
-use gaggle::runtime::NodeOptions;
-use gaggle::runtime::embedded::{Resources, run_embedded};
-use gaggle::store::{MemoryStore, Store};
-use gaggle::topology::Topology;
+use gaggle_base::id::HostId;
+use gaggle_base::limits;
+use gaggle_base::topology::Topology;
+use gaggle_net::certs::{self, Keyring};
+use gaggle_net::{Identity, NodeEndpoint};
+use gaggle_node::runtime::NodeOptions;
+use gaggle_node::runtime::embedded::{Resources, run_embedded};
+use gaggle_node::store::{MemoryStore, Store};
 use turmoil::Sim;
 
 use crate::world::{PORT, client, node, pass, pass_until, world};

@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use gaggle::id::PublicKey;
-use gaggle::net::{FrameReader, FrameWriter, Identity, Link, RecvStream, SendStream};
-use gaggle::wire::frame;
+use gaggle_base::id::PublicKey;
+use gaggle_engine::wire::frame;
+use gaggle_net::{FrameReader, FrameWriter, Identity, Link, RecvStream, SendStream};
 use tokio::time::{Instant, sleep};
 
 use crate::world::{addr_of, client, node, pass, pass_until, world};
@@ -54,7 +54,7 @@ async fn serve_stream(mut send: SendStream, receive: RecvStream, written: Rc<Cel
     }
 }
 
-async fn ask(link: &Link, kind: u8) -> (gaggle::net::FrameSender, FrameReader<RecvStream>) {
+async fn ask(link: &Link, kind: u8) -> (gaggle_net::FrameSender, FrameReader<RecvStream>) {
     let (send, receive) = link.open_bi().await.unwrap();
     let (sender, writer) = FrameWriter::new(send, 4);
     tokio::task::spawn_local(writer.run());

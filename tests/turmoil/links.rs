@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use gaggle::limits;
-use gaggle::net::{CloseReason, Identity};
+use gaggle_base::limits;
+use gaggle_net::{CloseReason, Identity};
 use turmoil::Sim;
 
 use crate::world::{BEAT, Diary, keep, listen, pass, pass_until, world};

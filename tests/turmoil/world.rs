@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use gaggle::id::PublicKey;
-use gaggle::net::{
+use gaggle_base::id::PublicKey;
+use gaggle_net::{
     ClientEndpoint, CloseCode, CloseReason, DialError, FrameReader, FrameWriter, Identity, Link, NodeEndpoint,
 };
 use tokio::task::JoinHandle;

@@ -21,8 +21,10 @@ pub const BYTE_ORDER_MARK: char = '\u{feff}';
 /// Why a line cannot be read. The lines after it still can.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidLine {
+    /// It exceeds this limit.
     #[error("the line is longer than {0} bytes")]
     TooLong(usize),
+    /// It cannot be decoded, or has a zero byte.
     #[error("the line is not UTF-8")]
     Encoding,
 }

@@ -289,7 +289,6 @@ impl PostText {
     }
 
     /// Whether it has more bytes than a process before version 16 can decode.
-    #[doc(hidden)]
     pub fn is_large(&self) -> bool {
         self.0.len() > limits::TEXT_BYTES_MAX
     }

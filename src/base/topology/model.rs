@@ -141,7 +141,6 @@ pub struct Web {
 
 impl Web {
     /// The DNS name or IP address in `url`, without the port. An IPv6 address keeps its brackets.
-    #[doc(hidden)]
     pub fn host(&self) -> Option<&str> {
         let (_, authority) = self.url.as_ref()?.split_once("://")?;
         Some(authority.rsplit_once(':').filter(|_| !authority.ends_with(']')).map_or(authority, |(host, _)| host))

@@ -244,13 +244,11 @@ impl Topology {
     }
 
     /// Like [`Self::parse`], and also returns the file's other settings.
-    #[doc(hidden)]
     pub fn parse_with_settings(text: &str, file_name: &str) -> Result<(Self, Settings), TopologyError> {
         Self::parse_overridden(text, file_name, &Overrides::new())
     }
 
     /// Like [`Self::parse_with_settings`], with some values replaced.
-    #[doc(hidden)]
     pub fn parse_overridden(
         text: &str,
         file_name: &str,

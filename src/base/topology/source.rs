@@ -13,7 +13,6 @@ pub struct TopologyError {
 
 impl TopologyError {
     /// What is wrong, without the place.
-    #[doc(hidden)]
     pub fn reason(&self) -> &str {
         &self.reason
     }

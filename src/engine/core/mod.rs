@@ -18,10 +18,8 @@
 //! 5. `monitoring`, `clocks` and `damage` deal with bad disks, bad links and wrong clocks.
 
 mod clocks;
-#[doc(hidden)]
 pub mod cloning;
 mod cluster;
-#[doc(hidden)]
 pub mod damage;
 pub mod io;
 mod monitoring;
@@ -32,5 +30,4 @@ mod requests;
 mod serving;
 pub mod share;
 #[cfg(any(test, feature = "testing"))]
-#[doc(hidden)]
 pub mod testing;

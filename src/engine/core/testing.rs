@@ -33,10 +33,12 @@ pub const TWO_HOSTS: &str = r#"
     addr = "127.0.0.1:7002"
 "#;
 
+/// The id of a process.
 pub fn id(name: &str) -> ProcessId {
     name.parse().unwrap()
 }
 
+/// The moment at which all clocks show so many milliseconds.
 pub fn at(ms: u64) -> Now {
     let mono = Instant::from_micros(ms * 1_000);
     Now { mono, boot: mono, wall: Wall(ms * 1_000) }

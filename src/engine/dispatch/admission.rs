@@ -63,8 +63,8 @@ pub struct OperationRequest {
     pub(crate) site: SiteRules,
 }
 
-#[doc(hidden)]
 impl OperationRequest {
+    /// The request for an operation, from the holder of a key.
     pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
         Self {
             key,

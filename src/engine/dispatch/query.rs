@@ -58,10 +58,8 @@ pub struct QueryRequest {
     pub(crate) stable: Hlc,
     pub(crate) settings: EngineSettings,
     /// Whether the response also gets the accounts that it names.
-    #[doc(hidden)]
     pub with_accounts: bool,
     /// The host's time, by which mutes and filters expire. Whoever evaluates the query sets it.
-    #[doc(hidden)]
     pub now: Wall,
 }
 
@@ -98,14 +96,12 @@ impl QueryRequest {
     }
 
     /// [`Self::evaluate`] with fewer lookups.
-    #[doc(hidden)]
     pub fn evaluate_cached(&self, rows: &dyn Rows, cache: &mut Cache) -> Result<QueryResponse, Refusal> {
         cache.refresh(rows);
         self.evaluate_shared(rows, &RefCell::new(cache))
     }
 
     /// [`Self::evaluate_cached`] with a cache that other readers of the same store use meanwhile.
-    #[doc(hidden)]
     pub fn evaluate_shared(&self, rows: &dyn Rows, cache: &dyn SharedCache) -> Result<QueryResponse, Refusal> {
         self.evaluate_with(&Carded::new(rows), Memo::open(cache, rows).as_ref())
             .map(|response| dates::annotate(rows, federation::size::fit(response)))

@@ -90,7 +90,6 @@ impl Default for Cache {
 
 impl Cache {
     /// A cache that grows to about so many bytes.
-    #[doc(hidden)]
     pub fn with_bytes(bytes_max: usize) -> Self {
         let bytes = bytes_max / 8 * 6;
         let bounds = bytes_max / 8 / BOUND_BYTES;
@@ -114,7 +113,6 @@ impl Cache {
     }
 
     /// Empties it if it has more than so many bytes.
-    #[doc(hidden)]
     pub fn shrink_to(&mut self, bytes_max: usize) {
         if self.bytes() > bytes_max as u64 {
             *self = Self { version: self.version, ..Self::with_bytes(self.bytes_max) };
@@ -123,7 +121,6 @@ impl Cache {
 
     /// Drops what is not valid for these rows, which may be older than the last ones. So it must have no other reader.
     /// Returns `None` if the store has no versions.
-    #[doc(hidden)]
     pub fn refresh(&mut self, rows: &dyn Rows) -> Option<&Self> {
         let version = rows.version()?;
         if version < self.version {

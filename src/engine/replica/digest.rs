@@ -50,7 +50,6 @@ pub(crate) fn shared(rows: &dyn Rows, total: Digest) -> Digest {
 }
 
 /// Whether two digests cover the same tables. They do not for a moment after an upgrade to cluster version 10.
-#[doc(hidden)]
 pub fn digests_are_comparable(one: Digest, other: Digest) -> bool {
     (one.0 & SCOPE_BITS == 0) == (other.0 & SCOPE_BITS == 0)
 }

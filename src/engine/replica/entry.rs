@@ -35,11 +35,9 @@ pub struct Entry<P> {
     pub payload: P,
     /// The earlier timestamp of its effect, as after an import. In the entry's bytes it follows the other fields.
     #[serde(skip)]
-    #[doc(hidden)]
     pub backdated: Option<Hlc>,
     /// Whether it is backdated only because its request was late. If so, the byte [`LATE_ACT`] follows that timestamp.
     #[serde(skip)]
-    #[doc(hidden)]
     pub is_late_act: bool,
 }
 

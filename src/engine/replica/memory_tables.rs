@@ -19,7 +19,6 @@ pub struct Tables {
 
 impl Tables {
     /// The total length of all keys and values.
-    #[doc(hidden)]
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -30,7 +29,6 @@ impl Tables {
     }
 
     /// Like [`Self::redo`], and returns the changed keys.
-    #[doc(hidden)]
     pub fn redo_with_keys(&mut self, changes: Changes) -> Vec<(Table, Vec<u8>)> {
         let apply = |(table, key, value): (Table, Vec<u8>, _)| {
             self.replace(table, &key, value);
@@ -40,7 +38,6 @@ impl Tables {
     }
 
     /// Writes a row, or removes it, and returns its former value.
-    #[doc(hidden)]
     pub fn replace(&mut self, table: Table, key: &[u8], value: Option<Vec<u8>>) -> Option<Vec<u8>> {
         let size = |value: &Vec<u8>| (key.len() + value.len()) as u64;
         let map = &mut self.maps[table as usize];
@@ -54,7 +51,6 @@ impl Tables {
     }
 
     /// The rows with `from <= key < to`, as [`Rows`] reads them.
-    #[doc(hidden)]
     pub fn range<'a>(
         &'a self,
         table: Table,

@@ -134,7 +134,6 @@ pub trait Rows {
 
     /// The same rows without a limit on lookups, if these have one. Debug checks use them, so that they cost no
     /// lookups.
-    #[doc(hidden)]
     fn unlimited(&self) -> Option<&dyn Rows> {
         None
     }

@@ -1,7 +1,6 @@
-//! The released paths under `gaggle::service`. Programs import these, so none is ever removed.
+//! The paths by which the other members and the tests reach the engine's private modules.
 
 pub use crate::replica::digest::{DigestSum, digest_of, digests_are_comparable};
-#[doc(hidden)]
 pub use crate::social::search::index as search_index;
 pub use gaggle_protocol::model::text;
 
@@ -79,16 +78,10 @@ pub mod log_digest {
     pub use crate::replica::log_digest::{Compared, LogDigest, compare, digests};
 }
 
-/// Merging has no public items.
-pub mod merge {}
-
 /// The names of accounts.
 pub mod names {
     pub use crate::social::tables::names::{resolve_name, shown_name};
 }
-
-/// Profiles have no public items besides those in [`super::query`].
-pub mod people {}
 
 /// Version 1 posts.
 pub mod post {
@@ -109,7 +102,6 @@ pub mod register {
 }
 
 /// Repair between replicas.
-#[doc(hidden)]
 pub mod repair {
     pub use crate::replica::log::missing_entries;
     pub use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span};
@@ -123,7 +115,6 @@ pub mod revision {
 /// What a replica needs of a store.
 pub mod rows {
     pub use crate::replica::rows::{Changed, Limited, Rows, RowsMut, RowsVersion, Table, Walk};
-    #[doc(hidden)]
     pub use crate::replica::rows::{KEY_BYTES_MAX, KeyRange, key_range};
 }
 

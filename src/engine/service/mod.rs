@@ -4,10 +4,8 @@
 //! on LMDB, in memory and in the simulator. The public modules below keep the paths and signatures of the first release.
 
 mod compat;
-#[doc(hidden)]
 pub mod faults;
 mod read;
-#[doc(hidden)]
 pub mod salvage;
 mod write;
 

@@ -46,13 +46,11 @@ impl RepairRequest {
 
 impl QueryRequest {
     /// A version 1 query.
-    #[doc(hidden)]
     pub fn of_v1(query: Query, high_watermark: VersionVector, readers: Readers) -> Self {
         Self { scope: Scope::Unrestricted, ..Self::new(query.user, query.question.into(), readers, high_watermark) }
     }
 
     /// The result of a query that [`Self::of_v1`] made.
-    #[doc(hidden)]
     pub fn v1_result(result: Result<QueryResponse, Refusal>) -> QueryResult {
         result?.into_v1().ok_or_else(|| Refusal::new(ErrorCode::BadRequest, "this query needs a newer client"))
     }

@@ -18,8 +18,10 @@ pub use gaggle_protocol::wire::ALPN_FILES;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct Content {
+    /// The hash of the content.
     #[n(0)]
     pub hash: FileHash,
+    /// Its size.
     #[n(1)]
     pub bytes: u64,
 }
@@ -100,6 +102,7 @@ pub struct ClonePart {
     /// The number of a table, or the next number for the database of packed rows.
     #[n(0)]
     pub database: u8,
+    /// The number of rows.
     #[n(1)]
     pub rows: u64,
     /// The key and the value of each row, as byte strings of postcard.

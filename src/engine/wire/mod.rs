@@ -2,10 +2,8 @@
 //!
 //! The tests in `golden` pin the bytes of both.
 
-#[doc(hidden)]
 pub mod files;
 pub mod peer;
-#[doc(hidden)]
 pub mod repair;
 pub(crate) mod v1_entry;
 
@@ -16,5 +14,4 @@ pub(crate) use gaggle_protocol::wire::v1;
 pub use gaggle_protocol::wire::{
     ALPN_CLIENT, ALPN_PEER, VERSION, VERSION_OLDEST, Versions, client, frame, health, heartbeat, report,
 };
-#[doc(hidden)]
 pub use gaggle_protocol::wire::{TAGGED_SINCE, events, multiplex};

@@ -46,7 +46,7 @@ impl From<Entry> for entry::Entry<gaggle_protocol::model::payload::Payload> {
 }
 
 impl schema::Entry {
-    #[doc(hidden)]
+    /// The entry in the types of protocol 1, if those can express it.
     pub fn into_v1(self) -> Option<Entry> {
         let Self { id, hlc, user, request, after, payload, backdated, .. } = self;
         let payload = payload.into_v1().filter(|_| backdated.is_none())?;

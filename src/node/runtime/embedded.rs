@@ -32,7 +32,6 @@ pub struct Resources {
 }
 
 /// What a process needs to serve a gateway in the same program.
-#[doc(hidden)]
 pub struct GatewayResources {
     /// The connections to its [`MemoryBackend`](gaggle_client::MemoryBackend).
     pub connections: mpsc::Receiver<MemoryConnection>,
@@ -50,7 +49,6 @@ pub async fn run_embedded(options: &NodeOptions, resources: Resources) -> Result
 }
 
 /// Like [`run_embedded`], and may serve a gateway.
-#[doc(hidden)]
 pub async fn run_embedded_with(
     options: &NodeOptions,
     resources: Resources,

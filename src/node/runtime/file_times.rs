@@ -11,7 +11,6 @@ const UNSETTLED: Duration = Duration::from_secs(2);
 
 /// What some files were like at the last check.
 #[derive(Debug, Default)]
-#[doc(hidden)]
 pub struct FileTimes {
     /// The inode of each, and when that last changed.
     seen: Vec<Option<(u64, i64, i64)>>,

@@ -23,7 +23,6 @@ mod backup_stream;
 mod clients;
 mod clock;
 mod commit_size;
-#[doc(hidden)]
 pub mod cores;
 mod driver;
 pub mod embedded;
@@ -57,30 +56,21 @@ mod tasks;
 mod testing;
 mod writer;
 
-#[doc(hidden)]
 pub use backup::{BackupContents, MediaSource, create, read_head, remove_drafts, restore, restore_to_bucket, verify};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
-#[doc(hidden)]
 pub use backup_stream::{RowsBackup, RowsSource};
-#[doc(hidden)]
 pub use file_times::FileTimes;
-#[doc(hidden)]
 pub use missing_data::{FIRST_INVITE, relations, restore_draft};
-#[doc(hidden)]
 pub use notes::measured_time;
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
-#[doc(hidden)]
 pub use process::run_node_with;
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
-#[doc(hidden)]
 pub use repair::crash::{exit_on_crash, exit_on_crash_below};
 pub use restart::{LocalNode, OPEN_DOOR};
-#[doc(hidden)]
 pub use settings::{count_expiring, store_bytes};
 
 /// The header of a backup.
 pub use crate::store::BackupHead;
 pub use crate::store::disk_bytes;
 
-#[doc(hidden)]
 pub use gaggle_net::{effective_topology, lookup, parse_topology};

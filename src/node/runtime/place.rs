@@ -31,25 +31,21 @@ impl HostPlace {
     }
 
     /// The signs that the host's store is not the site's newest.
-    #[doc(hidden)]
     pub fn suspicion(&self) -> Suspicion {
         Suspicion::new(&self.folder(), self.host)
     }
 
     /// Where the host keeps its media files.
-    #[doc(hidden)]
     pub fn storage(&self, bucket: Option<&BucketConfig>) -> Storage {
         Storage::new(&self.topology, &self.base, self.host, bucket)
     }
 
     /// The media files on the host's disk that its store's history knows. Blocks.
-    #[doc(hidden)]
     pub fn known_files(&self) -> io::Result<BTreeSet<FileHash>> {
         self.storage(None).known_on_disk(&self.open_existing().map_err(io::Error::other)?)
     }
 
     /// Whether another host has the last copy of a media file that this host's store needs.
-    #[doc(hidden)]
     pub async fn last_copy_at(&self, other: HostId, bucket: Option<&BucketConfig>) -> io::Result<LastCopy> {
         let peers = self.peers().ok_or_else(|| io::Error::other("no private key of this host is readable"))?;
         last_copy::find(self.open_existing().map_err(io::Error::other)?, self.storage(bucket), peers, other).await

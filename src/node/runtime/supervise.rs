@@ -67,13 +67,11 @@ impl Supervisor {
     }
 
     /// Starts no child until [`Self::allow_restarts`] is called.
-    #[doc(hidden)]
     pub fn hold_restarts(&self) {
         self.restarts.send_replace(Restarts::Held);
     }
 
     /// Starts the children that have become due while restarts were held, and later ones as usual.
-    #[doc(hidden)]
     pub fn allow_restarts(&self) {
         self.restarts.send_replace(Restarts::Allowed);
     }

@@ -412,7 +412,6 @@ impl<R: Read> BackupReader<R> {
     }
 
     /// Media files read so far.
-    #[doc(hidden)]
     pub fn files(&self) -> u64 {
         self.files.count
     }

@@ -70,7 +70,6 @@ pub trait Store: Send + Sync + 'static {
     fn read(&self, reader: &mut dyn FnMut(&dyn Rows)) -> Result<(), StoreError>;
 
     /// Announces a long read transaction, which must end when the result is revoked.
-    #[doc(hidden)]
     fn lease(&self) -> Lease {
         Lease::default()
     }
@@ -79,7 +78,6 @@ pub trait Store: Send + Sync + 'static {
     fn clear_dead_readers(&self);
 
     /// Whether reads are likely to wait for the disk.
-    #[doc(hidden)]
     fn is_on_disk(&self) -> bool {
         false
     }

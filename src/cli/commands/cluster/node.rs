@@ -105,10 +105,7 @@ fn failure(error: RunError) -> Failure {
 }
 
 fn start_log(filter: String) {
-    let log = tracing_subscriber::fmt()
-        .with_env_filter(crate::log_filter::with_crate_names(&filter))
-        .with_writer(Journal)
-        .with_target(false);
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(Journal).with_target(false);
     // Starting a log fails only if there is one already.
     let _ = if env::var("GAGGLE_LOG_FORMAT").is_ok_and(|format| format.trim().eq_ignore_ascii_case("json")) {
         log.json().flatten_event(true).try_init()

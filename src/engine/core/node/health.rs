@@ -18,7 +18,6 @@ impl Node {
     }
 
     /// The status and the process reports, as a client of this rank may see them.
-    #[doc(hidden)]
     pub fn cluster_health(&mut self, now: Now, rank: Rank) -> (ClusterStatus, ClusterHealth) {
         self.report_own(now);
         let own = self.own_record(now);

@@ -45,7 +45,6 @@ pub struct CommandRequest {
     /// What the topology and the primary say.
     pub rules: AdmissionRules,
     /// Set if it is an app's act.
-    #[doc(hidden)]
     pub terms: Option<ActTerms>,
     pub(crate) site: SiteRules,
 }

@@ -26,10 +26,8 @@ const READ_AHEAD_MAX: usize = 64;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Source {
     /// None: all posts of everybody.
-    #[doc(hidden)]
     pub topic: Option<Topic>,
     /// Only what is later than this.
-    #[doc(hidden)]
     pub after: Option<Timestamp>,
 }
 
@@ -43,7 +41,6 @@ impl Source {
     pub(crate) const POSTS: Self = Self { topic: None, after: None };
 
     /// The table, and how the keys of the list begin.
-    #[doc(hidden)]
     pub fn place(&self) -> (Table, Vec<u8>) {
         match &self.topic {
             Some(topic @ Topic::Local) => (Table::Meta, topic.key()),

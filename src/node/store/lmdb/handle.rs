@@ -289,7 +289,6 @@ impl LmdbStore {
     }
 
     /// Gives a copy of a store to another host, so that a benchmark fills only one. No process may have served it.
-    #[doc(hidden)]
     pub fn reassign(self, host: gaggle_base::id::HostId) -> Result<(), StoreError> {
         let mut txn = self.env.write_txn().map_err(|error| self.classify(error))?;
         let last = self.journal.last(txn.id() - 1).map_err(|error| self.journal_error(&error))?;
