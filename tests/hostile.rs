@@ -16,8 +16,8 @@ use gaggle_base::id::{ClientId, EntryId, Epoch, FeedId, Origin, PublicKey, Seq, 
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now, Wall};
 use gaggle_base::topology::Topology;
-use gaggle_engine::core::io::{Input, Output, Rank};
-use gaggle_engine::core::node::{Node, NodeConfig};
+use gaggle_engine::mesh::io::{Input, Output, Rank};
+use gaggle_engine::mesh::node::{Node, NodeConfig};
 use gaggle_engine::service::admission::WriteOp;
 use gaggle_engine::service::commit::{EntryBatch, Write, WriteId, WriterMark};
 use gaggle_engine::service::entry::Entry;

@@ -16,8 +16,8 @@ const FILE_LINES_MAX: usize = 800;
 const FUNCTION_LINES_MAX: usize = 100;
 /// Where `unsafe` is allowed, each block with its reason.
 const UNSAFE_ALLOWED: &[&str] = &[
-    "src/node/runtime/exec.rs",
-    "src/node/runtime/lifeline.rs",
+    "src/node/runtime/system/exec.rs",
+    "src/node/runtime/system/lifeline.rs",
     "src/node/store/lmdb/env.rs",
     "src/node/store/lmdb/pages.rs",
     "src/node/store/lmdb/trap.rs",
@@ -33,7 +33,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("wire", &["replica", "social", "hosts", "dispatch"]),
     ("service", &["replica", "social", "tasks", "dispatch", "wire"]),
     ("jobs", &["replica", "social", "tasks", "dispatch", "service"]),
-    ("core", &["social", "tasks", "dispatch", "service", "wire"]),
+    ("mesh", &["social", "tasks", "dispatch", "service", "wire"]),
 ];
 
 /// Words that pure code must not hold, each with the cure.
@@ -207,7 +207,7 @@ fn check_purity(path: &str, code: &str) -> Vec<String> {
     let mut findings = Vec::new();
     for (number, line) in code.lines().enumerate() {
         // Readers share the cache, and an atomic only spares them a repeated check. No result depends on it.
-        if path == "src/engine/replica/cache.rs" && line.starts_with("use std::sync::atomic::") {
+        if path == "src/engine/replica/caching/cache.rs" && line.starts_with("use std::sync::atomic::") {
             continue;
         }
         for (word, cure) in IMPURE {
@@ -485,7 +485,7 @@ fn imports_against_the_direction_are_found() {
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].starts_with("src/engine/social/feed.rs:1: social may not import wire"));
     assert_eq!(
-        check_imports("src/engine/core/node.rs", "use crate::{service::log, jobs::Job, wire::{frame, peer}};").len(),
+        check_imports("src/engine/mesh/node.rs", "use crate::{service::log, jobs::Job, wire::{frame, peer}};").len(),
         1
     );
 }
@@ -494,13 +494,13 @@ fn imports_against_the_direction_are_found() {
 fn effects_in_pure_code_are_found() {
     for sample in ["use std::time::Instant;", "async fn f() {}", "let m: HashMap<u8, u8>;", "std::net::UdpSocket::bind"]
     {
-        assert_eq!(check_purity("src/engine/core/node.rs", sample).len(), 1, "{sample}");
+        assert_eq!(check_purity("src/engine/mesh/node.rs", sample).len(), 1, "{sample}");
         assert_eq!(check_purity("src/client/session.rs", sample).len(), 1, "{sample}");
         assert!(check_purity("src/runtime/mod.rs", sample).is_empty(), "{sample}");
     }
-    assert!(check_purity("src/engine/core/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
-    assert_eq!(check_purity("src/engine/core/node.rs", "use std::sync::atomic::AtomicU32;").len(), 1);
-    assert_eq!(check_purity("src/engine/replica/cache.rs", "use std::sync::Mutex;").len(), 1);
+    assert!(check_purity("src/engine/mesh/node.rs", "use std::net::SocketAddr; let asynchronous = 1;").is_empty());
+    assert_eq!(check_purity("src/engine/mesh/node.rs", "use std::sync::atomic::AtomicU32;").len(), 1);
+    assert_eq!(check_purity("src/engine/replica/caching/cache.rs", "use std::sync::Mutex;").len(), 1);
 }
 
 #[test]
@@ -530,8 +530,8 @@ fn long_files_and_functions_are_found() {
 
 #[test]
 fn modules_without_docs_are_found() {
-    assert_eq!(check_module_docs("src/engine/core/mod.rs", "pub mod io;").len(), 1);
-    assert!(check_module_docs("src/engine/core/mod.rs", "//! Why.\npub mod io;").is_empty());
+    assert_eq!(check_module_docs("src/engine/mesh/mod.rs", "pub mod io;").len(), 1);
+    assert!(check_module_docs("src/engine/mesh/mod.rs", "//! Why.\npub mod io;").is_empty());
 }
 
 #[test]

@@ -14,14 +14,14 @@ use clap_complete::{ArgValueCompleter, CompletionCandidate};
 use tokio::time::timeout;
 
 use crate::context::Context;
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::short_id::short_id;
 use crate::failure::Failure;
 use crate::options::GlobalOptions;
 use crate::posts::{self, KnownPost};
 use crate::profile::Profiles;
 use crate::runner::on_one_thread;
 use crate::session::{Credentials, Session};
-use crate::short_id::short_id;
 use gaggle_client::ListPart;
 use gaggle_client::v2::Profile;
 

@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 
 use serde_json::json;
 
-use crate::escape::escape;
-use crate::short_id::with_short_ids;
+use crate::display::escape::escape;
+use crate::display::short_id::with_short_ids;
 use gaggle_base::error::Reason;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::RequestId;

@@ -1,21 +1,19 @@
 //! The command line: parses the arguments, runs a command, prints the result.
 //!
-//! Each command is a file in [`commands`]. They share, from the bottom up: [`escape`] and [`output`] (printing),
-//! [`failure`] (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`]
-//! and [`when`] (texts, posts and times as users type them), [`profile`] and [`context`] (the account and the cluster),
+//! Each command is a file in [`commands`]. They share, from the bottom up: [`escape`](display::escape) and [`output`] (printing),
+//! [`failure`] (errors and exit statuses), [`options`] and [`arguments`] (flags), [`input`], [`posts`], [`short_id`](display::short_id)
+//! and [`when`](display::when) (texts, posts and times as users type them), [`profile`] and [`context`] (the account and the cluster),
 //! [`reach`] (notices while no process responds), [`session`] (a user's session), [`runner`] (the ways in which a
 //! command runs), [`cluster`] (the bridge to the operator tools), and [`chat`] (the prompt and CHAT on a terminal).
 //! [`complete`] provides shell completion.
 
 mod arguments;
-mod attachments;
 mod chat;
 mod cluster;
 mod commands;
 mod complete;
 mod context;
-mod embeds;
-mod escape;
+mod display;
 mod failure;
 mod folder_owner;
 mod input;
@@ -25,16 +23,12 @@ mod output;
 mod posts;
 mod profile;
 mod reach;
-mod remote_posts;
 mod runner;
 mod screen;
 mod session;
-mod short_id;
 mod status;
 mod table;
 mod tasks;
-mod when;
-mod wrap;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

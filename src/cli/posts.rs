@@ -9,9 +9,9 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use crate::display::short_id::{harmless, is_made_up, short_id};
 use crate::failure::Failure;
 use crate::profile;
-use crate::short_id::{harmless, is_made_up, short_id};
 use gaggle_base::id::RequestId;
 use gaggle_base::time::Hlc;
 use gaggle_client::PostId;

@@ -1,9 +1,9 @@
 //! Redraws a full-screen view in a terminal. The view is cut to the terminal's height so that its top does not scroll
 //! away, and it overwrites the previous one without clearing the screen, to avoid flicker.
 
+use crate::display::wrap::{cut, painted_rows, size};
 use crate::failure::Failure;
 use crate::output::Output;
-use crate::wrap::{cut, painted_rows, size};
 
 /// Moves the cursor to the first row and column.
 const HOME: &str = "\u{1b}[H";

@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::wrap::columns;
 use crate::output::{Output, Paint, rfc3339, seconds_text};
 use crate::table::table_within;
-use crate::wrap::columns;
 use gaggle_base::id::{Digest, ProcessId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::{Alarm, ClusterHealth, ClusterStatus, GatewayStatus, HostStatus, Life, ProcessStatus};
 use gaggle_engine::wire::health::{DEFERRED_OVERFLOW, DEFERRED_WAITING};
 use gaggle_web::floating_holders;
-use gaggle_web::links::{Link, LinkState, Reach, links, reach};
+use gaggle_web::hosting::host_links::{Link, LinkState, Reach, links, reach};
 
 /// Characters of a digest that people compare.
 const DIGEST_CHARS: usize = 8;

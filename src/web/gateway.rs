@@ -23,19 +23,20 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tower::Service;
 
-use crate::acme::{self, AcmeService};
 use crate::entities::dates;
+use crate::hosting::acme::{self, AcmeService};
+use crate::hosting::readiness::{Readiness, no_primary};
+use crate::hosting::{alerts, dns, floating_address, reachability};
 use crate::outbound::SimulatedNetwork;
-use crate::readiness::{Readiness, no_primary};
 use crate::server::act_queue::ActQueues;
-use crate::server::listener::{Port, bind, bind_problem, limited};
+use crate::server::connections::listener::{Port, bind, bind_problem, limited};
+use crate::server::connections::restart::{Connections, close_if_draining};
+use crate::server::connections::tls::CurrentCertificate;
 use crate::server::middleware;
-use crate::server::restart::{Connections, close_if_draining};
 use crate::server::samples::Samples;
 use crate::server::state::{Gateway, Routes};
-use crate::server::tls::CurrentCertificate;
 use crate::worker::Worker;
-use crate::{alerts, dns, federation, floating, jobs, media, oauth, reachability, ui};
+use crate::{federation, jobs, media, oauth, ui};
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{Settings, Topology, Web};
@@ -48,7 +49,7 @@ use gaggle_net::ClientEndpoint;
 use gaggle_node::certificate::Certificate;
 use gaggle_node::demo::DemoFolder;
 use gaggle_node::files::Files;
-use gaggle_node::runtime::cores;
+use gaggle_node::runtime::system::cores;
 use gaggle_node::settings::live;
 
 /// The pause between attempts to bind the address and to load the certificate.
@@ -91,7 +92,13 @@ pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr,
         services.spawn(dns::run(options.topology.clone(), settings.clone(), options.id));
         services.spawn(reachability::run(options.topology.clone(), settings.clone(), options.file.clone(), options.id));
         let certs = options.file.with_file_name("").join(&options.topology.certs);
-        services.spawn(floating::run(options.topology.clone(), settings.clone(), certs, options.id, addr.port()));
+        services.spawn(floating_address::run(
+            options.topology.clone(),
+            settings.clone(),
+            certs,
+            options.id,
+            addr.port(),
+        ));
         let mut logged = None;
         loop {
             let problem = match open(options, settings, addr) {
@@ -232,7 +239,7 @@ async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: 
     });
     let hand_over = async {
         if let Some(floating) = settings.floating_address.zip(host).filter(|_| settings.failover.is_none()) {
-            floating::hand_over(&listener, floating, &readiness, async || connections.drained().await).await;
+            floating_address::hand_over(&listener, floating, &readiness, async || connections.drained().await).await;
         }
     };
     let server = |handle| accept(&listener, &options.topology.web, certificate.clone(), &current, handle);

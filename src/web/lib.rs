@@ -33,41 +33,34 @@
 
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
-mod acme;
-mod alerts;
 pub mod compat;
-mod dns;
 pub mod entities;
 pub mod error;
 pub mod federation;
-mod floating;
 pub mod former;
 mod gateway;
+pub mod hosting;
 pub mod ids;
 pub mod jobs;
-pub mod links;
 pub mod locale;
 pub mod media;
 pub mod oauth;
 mod outbound;
 pub mod params;
 pub mod push;
-mod reachability;
-mod readiness;
 pub mod response;
 mod retry;
 pub mod scopes;
 pub mod server;
-mod services;
 pub mod token;
 pub mod ui;
 mod worker;
 
-pub use acme::{AttemptError, Issuance};
-pub use alerts::{ChannelTest, Channels};
-pub use dns::delegation;
 pub use entities::attachment::original_url;
 pub use gateway::embedded::EmbeddedGateway;
 pub use gateway::{Api, DoorOptions, check, page_routes, run, run_forever};
+pub use hosting::acme::{AttemptError, Issuance};
+pub use hosting::alerts::{ChannelTest, Channels};
+pub use hosting::dns::delegation;
+pub use hosting::reachability::floating_holders;
 pub use outbound::SimulatedNetwork;
-pub use reachability::floating_holders;

@@ -4,7 +4,7 @@
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::drill::{command, left_in, running_in};
+use crate::faults::drill::{command, left_in, running_in};
 use gaggle_testkit::processes::cli;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -15,25 +15,19 @@ use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{Cluster, LOOK, PATIENCE, Ups};
 
-mod admin;
 mod audiences;
 mod axe;
-mod bulk;
-mod config;
 mod demo;
 mod drafts;
 mod driver;
-mod entrance;
 mod everyday;
 mod failover;
 mod federation;
 mod first_day;
 mod formats;
-mod jobs;
 mod languages;
 mod late;
 mod length;
-mod members;
 mod mistakes;
 mod partitions;
 mod phone;
@@ -45,9 +39,7 @@ mod readers;
 mod reading;
 mod retries;
 mod second_thoughts;
-mod silence;
-mod standing;
-mod waves;
+mod staff;
 
 const PASSWORD: &str = "correct horse";
 

@@ -16,7 +16,7 @@ use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::released::{once_upgraded, read};
+use crate::data::released::{once_upgraded, read};
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::cli::binary;
 use gaggle_testkit::processes::keeper::Up;

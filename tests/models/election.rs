@@ -1,6 +1,6 @@
 //! A model of one host, which shows that the store's fence makes a wrong election harmless (P6).
 //!
-//! The bully election (`src/engine/core/cluster/election.rs`) is left out on purpose, because safety must not depend on
+//! The bully election (`src/engine/mesh/cluster/election.rs`) is left out on purpose, because safety must not depend on
 //! it. Instead, any process may believe at any time that it has won, which covers every outcome of the real election.
 //!
 //! A winner locks the store and increments its epoch, which acts as a fencing token (`Standby`, `WaitingForLock`,

@@ -125,7 +125,7 @@ enum Write {
     Begin(Origin),
 }
 
-/// What a primary keeps in memory (`core::primary`, `core::replica_progress`).
+/// What a primary keeps in memory (`mesh::primary`, `mesh::replica_progress`).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Leadership {
     /// The vectors that peers have reported since a cold start. `None` once the incarnation is decided.

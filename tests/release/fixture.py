@@ -2,7 +2,7 @@
 
 `file NAME SIZE` starts a binary file, whose lines are an offset and hexadecimal bytes; all other bytes are zero.
 `text NAME` starts a text file. The lines of a file begin with a space.
-`xz NAME` starts a compressed file in Base64. Only sites have those, and tests/it/released.rs does not read them.
+`xz NAME` starts a compressed file in Base64. Only sites have those, and tests/it/data/released.rs does not read them.
 """
 
 import base64

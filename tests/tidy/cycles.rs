@@ -84,16 +84,16 @@ fn no_folder_has_an_import_cycle() {
 #[test]
 fn import_cycles_are_found() {
     let check = |sources: &[(&str, &str)]| {
-        let sources = sources.iter().map(|(path, code)| (format!("src/engine/core{path}"), (*code).to_owned()));
-        find_cycle("src/engine/core", &sources.collect::<Vec<_>>()).unwrap_or_default()
+        let sources = sources.iter().map(|(path, code)| (format!("src/engine/mesh{path}"), (*code).to_owned()));
+        find_cycle("src/engine/mesh", &sources.collect::<Vec<_>>()).unwrap_or_default()
     };
     let parent = "mod a;\nmod b;\nuse a::go;";
     assert_eq!(
-        check(&[("/mod.rs", parent), ("/a.rs", "use crate::core::b::B;"), ("/b.rs", "use crate::id::Seq;")]),
+        check(&[("/mod.rs", parent), ("/a.rs", "use crate::mesh::b::B;"), ("/b.rs", "use crate::id::Seq;")]),
         ""
     );
     assert!(
-        check(&[("/a.rs", "use super::b::B;"), ("/b.rs", "use crate::core::{a::A, c};")]).contains(": a -> b -> a: ")
+        check(&[("/a.rs", "use super::b::B;"), ("/b.rs", "use crate::mesh::{a::A, c};")]).contains(": a -> b -> a: ")
     );
     for own in ["/mod.rs", ".rs"] {
         assert!(check(&[(own, parent), ("/a.rs", "use super::Item;")]).contains(": a -> mod -> a: "));
@@ -104,5 +104,5 @@ fn import_cycles_are_found() {
     );
     // A module's inner imports are checked with its own folder, and tests may use anything.
     assert_eq!(check(&[("/a.rs", "use b::B;"), ("/a/b.rs", "use super::A;")]), "");
-    assert_eq!(check(&[("/a.rs", "use super::b;"), ("/b.rs", "#[cfg(test)]\nmod tests { use crate::core::a; }")]), "");
+    assert_eq!(check(&[("/a.rs", "use super::b;"), ("/b.rs", "#[cfg(test)]\nmod tests { use crate::mesh::a; }")]), "");
 }

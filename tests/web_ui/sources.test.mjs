@@ -115,7 +115,7 @@ test("a list of domains is sent in pieces of whole rows, each with the header", 
 });
 
 test("the server still says each phrase that the web UI translates", () => {
-  const sources = ["engine/core", "engine/wire", "node", "ops"].flatMap((folder) =>
+  const sources = ["engine/mesh", "engine/wire", "node", "ops"].flatMap((folder) =>
     readdirSync(`${ROOT}../../${folder}`, { recursive: true })
       .filter((name) => name.endsWith(".rs"))
       .map((name) => readFileSync(`${ROOT}../../${folder}/${name}`, "utf8")),

@@ -2,11 +2,11 @@
 
 use crate::chat::completion::POSTS_MAX;
 use crate::chat::{Bell, Chat, Effect, Place, Until};
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::short_id::short_id;
 use crate::failure::{Failure, Kind};
 use crate::output::{Paint, at_place, day_text, minutes_text, told_deleted};
 use crate::posts::KnownPost;
-use crate::short_id::short_id;
 use gaggle_base::id::RequestId;
 use gaggle_client::PostId;
 use gaggle_client::v2::{NotificationKind, PostView, StreamEvent};

@@ -5,7 +5,7 @@ use std::ops::Range;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use unicode_segmentation::{GraphemeCursor, UnicodeSegmentation};
 
-use crate::wrap::{columns_of, wrap};
+use crate::display::wrap::{columns_of, wrap};
 
 /// A text of several lines with a cursor.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -30,8 +30,8 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
 use crate::chat::view::View;
+use crate::display::wrap::{cut, painted_rows, size};
 use crate::failure::Kind;
-use crate::wrap::{cut, painted_rows, size};
 
 /// How long drawing pauses after a resize. While the user drags the window's border, the known size is stale, because
 /// tmux reports it only every 250 ms.

@@ -28,7 +28,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 pub(crate) use completion::{CommandHelp, Names};
 pub(crate) use history::History;
 
-use crate::escape::{escape, escape_lines};
+use crate::display::escape::{escape, escape_lines};
 use crate::failure::Failure;
 use crate::input::text_within;
 use crate::output::{Output, Paint};

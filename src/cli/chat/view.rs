@@ -4,9 +4,9 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::chat::completion::Completion;
 use crate::chat::{Chat, Place};
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::wrap::{cut, painted_rows, width, wrapped_row};
 use crate::output::{Output, Paint, minutes_text};
-use crate::wrap::{cut, painted_rows, width, wrapped_row};
 use gaggle_base::time::Wall;
 
 /// A post is shown as being on its way after so long: usually the feed is faster.

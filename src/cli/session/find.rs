@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use super::Session;
+use crate::display::short_id::short_id;
 use crate::failure::{Failure, Kind};
 use crate::output::prefix;
 use crate::posts::{self, KnownPost};
 use crate::profile::Profile;
-use crate::short_id::short_id;
 use gaggle_base::error::{ErrorCode, WHY_MISSING};
 use gaggle_base::id::RequestId;
 use gaggle_base::time::Hlc;

@@ -14,7 +14,7 @@ use serde_json::{Value as Json, json};
 use tokio_util::io::ReaderStream;
 
 use super::Session;
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;

@@ -15,12 +15,13 @@
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::context::{Context, Source};
+use crate::social::dates;
 use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::item::Item;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{backdated, calendar, posts, records};
-use crate::social::{dated, dates};
+use crate::social::transfer::dated_writes;
 use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{Origin, UserId, VersionVector};
@@ -98,7 +99,7 @@ pub(super) fn place(
     }
 
     let arrival = calendar.floor(effect_at);
-    let earlier = dated::predecessors(cx.rows, owner, payload).into_iter();
+    let earlier = dated_writes::predecessors(cx.rows, owner, payload).into_iter();
     let last = earlier.chain(newest_related(cx.rows, owner, payload, arrival)).map(|at| at.hlc).fold(arrival, Hlc::max);
     // A timestamp in this host's lane may belong to another of its entries.
     let is_free = |hlc: &Hlc| {

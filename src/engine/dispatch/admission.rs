@@ -12,17 +12,20 @@ use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
 use crate::replica::{entry, request_age};
 use crate::social::accounts::register;
+use crate::social::admission::implied_writes::{self, Implied};
+use crate::social::admission::record_admission;
 use crate::social::auth::devices;
+use crate::social::auth::sign_up_defences;
 use crate::social::compaction::removed;
 use crate::social::context::{AdmissionRules, Context, Intent, SiteRules, Source};
-use crate::social::entrance;
-use crate::social::implied::{self, Implied};
 use crate::social::posts::backdate::{self, NextEntry};
 use crate::social::posts::{publish, revise};
+use crate::social::posts::{scheduled, withdrawal};
 use crate::social::tables::names;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
-use crate::social::{dated, graph, imported_ids, record_admission, scheduled, standing, withdrawal};
+use crate::social::transfer::{dated_writes, imported_ids};
+use crate::social::{graph, standing};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
@@ -169,15 +172,15 @@ pub(crate) fn admit(
     let hlc = host.hlc.tick_at(stamp, host.next.origin);
     let next = NextEntry { hlc, origin: host.next.origin, trim: host.trim };
     let mut payload =
-        dated.and_then(|dated| dated::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
-    let backdated =
-        dated.map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated::place(cx, dated, next, &payload));
+        dated.and_then(|dated| dated_writes::tombstone(cx, dated, op)).map_or_else(|| placed(cx, op, next), Ok)?;
+    let backdated = dated
+        .map_or_else(|| withdrawal::place(cx, next, &payload), |dated| dated_writes::place(cx, dated, next, &payload));
     terms.iter().try_for_each(|terms| act_order::check(cx, terms, owner, hlc, &payload))?;
     let late = terms.and_then(|terms| act_order::place(cx, &terms, owner, next, &payload));
     check_debt(cx, caller, op)?;
-    let mut implied = implied::records(cx, host.next, op, &payload, dated);
-    implied.extend(implied::exclusions(cx, &mut payload));
-    implied.extend(terms.and_then(|terms| implied::attempt(cx, host.next, &payload, terms.attempt)));
+    let mut implied = implied_writes::records(cx, host.next, op, &payload, dated);
+    implied.extend(implied_writes::exclusions(cx, &mut payload));
+    implied.extend(terms.and_then(|terms| implied_writes::attempt(cx, host.next, &payload, terms.attempt)));
     if payload.since() > host.version || implied.iter().any(|one| one.payload.since() > host.version) {
         return Err(needs_upgrade());
     }
@@ -185,10 +188,10 @@ pub(crate) fn admit(
     let is_late_act = late.is_some();
     let backdated = late.or(backdated);
     let entry = Entry { id: host.next, hlc, user: owner, request: entry_id, after, payload, backdated, is_late_act };
-    implied.extend(implied::for_others(cx, &entry, &implied));
-    implied.extend(implied::for_late_act(cx, &entry));
-    implied.extend(implied::for_federation(cx, &entry));
-    implied.extend(implied::for_standing(cx, &entry));
+    implied.extend(implied_writes::for_others(cx, &entry, &implied));
+    implied.extend(implied_writes::for_late_act(cx, &entry));
+    implied.extend(implied_writes::for_federation(cx, &entry));
+    implied.extend(implied_writes::for_standing(cx, &entry));
     Ok(Admitted::New(Box::new(entry), caller, implied))
 }
 
@@ -256,7 +259,7 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
     match op {
         Operation::Register(login) => register::admit(cx, login).map(Payload::Register),
         Operation::Post(post) => {
-            entrance::check_poster(cx)?;
+            sign_up_defences::check_poster(cx)?;
             scheduled::check_publication(cx).and_then(|()| publish::admit(cx, post)).map(Payload::Post)
         }
         Operation::Record(record) if enrolment::is_enrolment(cx, record) => {

@@ -4,13 +4,16 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use crate::dispatch::admission::needs_upgrade;
-use crate::replica::cache::Cache;
-use crate::replica::memo::{Cached, Memo, SharedCache};
+use crate::replica::caching::cache::Cache;
+use crate::replica::caching::memo::{Cached, Memo, SharedCache};
 use crate::replica::meta;
 use crate::replica::rows::{Rows, Table};
 use crate::social::accounts::{self, directory, profile, ranking, suggestions};
+use crate::social::admin::{self, branding};
 use crate::social::auth::{devices, invites, recovery};
 use crate::social::dates;
+use crate::social::personal::conversations;
+use crate::social::posts::uploads;
 use crate::social::posts::{history, thread};
 use crate::social::search::{self, hashtags};
 use crate::social::standing::{self, unsuspended::Unsuspended};
@@ -20,11 +23,10 @@ use crate::social::tables::cards::Carded;
 use crate::social::tables::policy::Declared;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts};
-use crate::social::trends;
+use crate::social::timelines::trends;
+use crate::social::transfer::export;
 use crate::social::viewer::Viewer;
-use crate::social::{
-    admin, conversations, export, federation, graph, moderation, notifications, records, site, timelines, uploads,
-};
+use crate::social::{federation, graph, moderation, notifications, records, timelines};
 use crate::tasks;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -176,8 +178,8 @@ impl QueryRequest {
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
             Query::Calendar if meta::version(rows) < capability::CALENDAR => return Err(needs_upgrade()),
             Query::Calendar => QueryResponse::Value(Value::of(&calendar::load(rows))),
-            Query::Entrance(query) => crate::social::entrance::read(view, user, query)?,
-            Query::AutoDelete(query) => crate::social::auto_delete::read(view, user, query)?,
+            Query::Entrance(query) => crate::social::auth::sign_up_defences::read(view, user, query)?,
+            Query::AutoDelete(query) => crate::social::personal::auto_delete::read(view, user, query)?,
             Query::Security => QueryResponse::Value(Value::of(&recovery::security(view, user))),
             Query::Relationships(accounts) => graph::lists::relationships(viewer, accounts),
             Query::Record(collection, key) => QueryResponse::Value(read_record(view, user, *collection, key)?),
@@ -202,7 +204,7 @@ impl QueryRequest {
             Query::Admin(query) => admin::read(view, user, query)?,
             Query::Federation(query) => federation::reads::read(view, user, query)?,
             Query::Standing(query) => self.evaluate_standing(view, user, query)?,
-            Query::SitePictures => QueryResponse::Value(Value::of(&site::read(view))),
+            Query::SitePictures => QueryResponse::Value(Value::of(&branding::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
             _ => unknown_variant(),
         })

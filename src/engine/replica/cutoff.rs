@@ -18,7 +18,7 @@
 
 use uuid::Uuid;
 
-use crate::replica::forgotten::each_forgotten;
+use crate::replica::expired_ids::each_forgotten;
 pub use crate::replica::payload::Scope;
 use crate::replica::payload::{Cause, EntrySet, Payload};
 use crate::replica::requests::RequestRow;

@@ -14,7 +14,7 @@
 use crate::replica::cutoff::{self, Scope};
 use crate::replica::digest::Digested;
 use crate::replica::entry::{self, Entry};
-use crate::replica::forgotten::each_forgotten;
+use crate::replica::expired_ids::each_forgotten;
 use crate::replica::payload::{Cause, Effect, EntrySet, KnownRevision, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};

@@ -19,33 +19,29 @@
 //! other hosts. [`digest`] and [`log_digest`] detect divergence, and [`repair`] finds the rows that differ. [`trim`],
 //! [`cutoff`] and [`erasure`] remove data in the same way on every host.
 
-pub mod cache;
-pub mod carved;
+pub mod caching;
 mod collision;
 pub mod commit;
 pub mod cutoff;
-pub(crate) mod dependencies;
 pub(crate) mod digest;
 pub mod entry;
 pub(crate) mod erasure;
-mod forgotten;
+mod expired_ids;
 pub(crate) mod fork;
 pub mod keys;
 pub mod log;
 pub mod log_digest;
-pub mod memo;
 mod memory_key;
 pub(crate) mod memory_tables;
 pub(crate) mod merge;
 pub mod meta;
 pub mod payload;
 pub mod position;
-mod recent_changes;
 pub mod repair;
 pub(crate) mod request_age;
 pub(crate) mod requests;
 pub mod rows;
+pub mod salvage;
 pub mod snapshot;
 pub(crate) mod sweep;
 pub mod trim;
-mod watched;

@@ -5,7 +5,7 @@
 //! differ. Those are chunks of a snapshot and merge like any other, so deletes and cutoffs stay in force.
 //!
 //! Both replicas keep committing meanwhile. A request with an entry that only one of them holds is left to the log.
-//! Each read is bounded and keeps no state; `core::replication::repair` decides their order.
+//! Each read is bounded and keeps no state; `mesh::replication::repair` decides their order.
 //!
 //! Ranges of 256 requests are compared first, and those that differ again in ranges of 8. Hashes are computed on
 //! demand, 4,096 requests per read: a stored Merkle tree would make the rare repair faster, and every commit slower. A

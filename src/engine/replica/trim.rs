@@ -12,7 +12,7 @@
 
 use uuid::Uuid;
 
-use crate::replica::forgotten::each_forgotten;
+use crate::replica::expired_ids::each_forgotten;
 use crate::replica::keys;
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, Walk};

@@ -22,7 +22,7 @@ pub mod answer {
 
 /// The cache for home timelines.
 pub mod cache {
-    pub use crate::replica::cache::Cache;
+    pub use crate::replica::caching::cache::Cache;
 }
 
 /// Committing writes to a store.
@@ -59,7 +59,9 @@ pub mod export {
 /// Advancing streams.
 pub mod feed {
     pub use crate::service::read::{FeedStep, Subscription, advance};
-    pub use crate::social::streams::{LiveRead, StreamIndex, StreamStep, StreamSubscription, advance_streams};
+    pub use crate::social::timelines::streams::{
+        LiveRead, StreamIndex, StreamStep, StreamSubscription, advance_streams,
+    };
 }
 
 /// The kinds of version 1 entries and requests.

@@ -1,13 +1,13 @@
 //! Reads: the engine's for the microblog's payload, and version 1 queries and streams on the model.
 
 use crate::dispatch::query::QueryRequest;
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::replica::log::{self, LogRead};
 use crate::replica::meta::{Meta, StoreState};
 use crate::replica::repair::{self, Finding, RepairRequest};
 use crate::replica::rows::Rows;
 use crate::replica::snapshot::{self, Chunk};
-use crate::social::streams::{self, StreamStep, StreamSubscription};
+use crate::social::timelines::streams::{self, StreamStep, StreamSubscription};
 use crate::wire::v1::read::{FeedItem, LiveList, Query, QueryResult};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, Origin, Seq, UserId, VersionVector};

@@ -17,10 +17,10 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Payload;
 
-pub use crate::replica::carved::{VisitRow, Wanted};
+pub use crate::replica::salvage::{VisitRow, Wanted};
 
 /// The requests that were rebuilt from the rows of a damaged store.
-pub type Carved = crate::replica::carved::Carved<Payload>;
+pub type Carved = crate::replica::salvage::Carved<Payload>;
 
 #[derive(Debug, Clone)]
 struct Salvaged {

@@ -7,11 +7,11 @@ use super::staff;
 use super::standing;
 use super::twins;
 use crate::replica::entry::{as_news, backdated};
-use crate::social::auto_delete;
-use crate::social::domain_blocks;
-use crate::social::repair_notices;
+use crate::social::personal::auto_delete;
+use crate::social::personal::domain_blocks;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
+use crate::social::timelines::repair_notices;
 use gaggle_protocol::model::job::{Job, Task};
 
 /// The jobs of an entry below the high watermark. Every entry passes here, so the usual case must be cheap.

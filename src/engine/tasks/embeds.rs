@@ -2,8 +2,8 @@
 
 use crate::replica::meta;
 use crate::social::dates;
-use crate::social::polls;
 use crate::social::posts::links;
+use crate::social::posts::polls;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records, remote};

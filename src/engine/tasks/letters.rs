@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use crate::replica::meta;
 use crate::social::auth::devices;
+use crate::social::auth::sign_up_defences;
+use crate::social::dates;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
-use crate::social::{dates, entrance};
 use gaggle_base::capability;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -21,11 +22,11 @@ const UNDO_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
     let Payload::Record(Record { collection, key, value, .. }) = &entry.payload else { return None };
-    let replaced = |user| entrance::replaced(view, user, *collection, entry.hlc);
+    let replaced = |user| sign_up_defences::replaced(view, user, *collection, entry.hlc);
     let (user, letter, wait) = match (collection, key) {
         (Collection::SignUp, &RecordKey::Id(user)) if *value == Value::Off => {
             replaced(user).get::<SignUp>()?.email?;
-            let is_rejected = entrance::decision(view, user) == Some(Decision::Rejected);
+            let is_rejected = sign_up_defences::decision(view, user) == Some(Decision::Rejected);
             let can_undo = is_rejected && devices::password(view.rows, user).is_some();
             (user, Letter::Decision, if can_undo { UNDO_WAIT } else { Duration::ZERO })
         }

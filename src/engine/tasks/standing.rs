@@ -2,7 +2,7 @@
 
 use crate::replica::meta;
 use crate::social::dates;
-use crate::social::federation::rejections;
+use crate::social::federation::outgoing::rejections;
 use crate::social::standing::severance;
 use crate::social::tables::remote;
 use crate::social::tables::schema::Entry;

@@ -1,4 +1,4 @@
-//! Both ends of the transfer of a [clone](gaggle_engine::core::cloning). Each reads or writes its store on a thread of its own.
+//! Both ends of the transfer of a [clone](gaggle_engine::mesh::cloning). Each reads or writes its store on a thread of its own.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -12,7 +12,7 @@ use super::storage::Storage;
 use super::transfer::on_transfer_thread;
 use crate::store::LmdbStore;
 use gaggle_base::id::HostId;
-use gaggle_engine::social::uploads;
+use gaggle_engine::social::posts::uploads;
 use gaggle_engine::wire::files::Content;
 
 /// Whether a host has the last copy of a file.

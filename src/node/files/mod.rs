@@ -15,7 +15,7 @@
 //! | [`events`], [`gossip`] | the cluster's history, which is also kept in files and uses the same protocol |
 //! | [`suspicion`] | the signs that the store is not the site's newest, and the events that accept them |
 //!
-//! The tables say which files are needed (`social::uploads`). Nothing here knows what a file contains.
+//! The tables say which files are needed (`social::posts::uploads`). Nothing here knows what a file contains.
 
 mod bucket;
 pub(crate) mod clone;

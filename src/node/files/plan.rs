@@ -28,7 +28,7 @@ use gaggle_base::time::{Wall, micros};
 use gaggle_engine::replica::meta::Meta;
 use gaggle_engine::replica::rows::Rows;
 use gaggle_engine::social::former;
-use gaggle_engine::social::uploads::{self, Needed};
+use gaggle_engine::social::posts::uploads::{self, Needed};
 use gaggle_engine::wire::files::{Consent, Proposal};
 use gaggle_protocol::model::media::files::FileHash;
 

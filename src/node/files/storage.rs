@@ -23,7 +23,7 @@ use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{BucketConfig, Topology};
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::social::uploads;
+use gaggle_engine::social::posts::uploads;
 use gaggle_engine::wire::files::Content;
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_protocol::model::media::files::FileHash;

@@ -7,8 +7,9 @@
 //! a failure leaves no store behind, only verified media files. A restore refuses to run while a process of the host is
 //! running. It checks the pid files for that, and also the ports, because the data folder may be a new one.
 //!
-//! The file format is in `store/backup.rs`. `tests/it/backups.rs` restores hosts of a running cluster.
+//! The file format is in `store/backup.rs`. `tests/it/data/backups.rs` restores hosts of a running cluster.
 
+pub(super) mod backup_stream;
 mod media;
 
 use std::fs::{self, DirBuilder, File};
@@ -19,11 +20,11 @@ use std::path::{Path, PathBuf};
 use tempfile::NamedTempFile;
 use tokio_util::sync::CancellationToken;
 
-use super::clock::Clock;
 use super::missing_data::restore_draft;
 use super::place::HostPlace;
 use super::process::{Occupied, occupied};
 use super::settings::{self, BucketUse};
+use super::system::clock::Clock;
 use crate::files::Content;
 use crate::files::EventFolder;
 use crate::files::suspicion::Sign;
@@ -35,7 +36,7 @@ use crate::store::{
 use crate::streamed::Streamed;
 use gaggle_base::limits;
 use gaggle_base::topology::BucketConfig;
-use gaggle_engine::core::node::too_old;
+use gaggle_engine::mesh::node::too_old;
 use gaggle_engine::wire::VERSION;
 use gaggle_engine::wire::events::{Event, EventKind};
 pub use media::{MediaSource, restore_to_bucket};

@@ -9,10 +9,10 @@ use std::sync::atomic::AtomicU64;
 
 use tokio::sync::mpsc;
 
-use super::clock::Clock;
 use super::monitoring;
 use super::outcome::Outcome;
 use super::process::{LocalProcess, NodeOptions, RunError, node_config, start_error};
+use super::system::clock::Clock;
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use crate::files::{FileServer, Files};

@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use super::lanes::Lanes;
 use super::multiplex::FeedSink;
 use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey};
-use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::mesh::io::{Input, Rank};
 use gaggle_engine::wire::client::ActTerms;
 use gaggle_engine::wire::client::{ClusterStatus, Request};
 use gaggle_engine::wire::health::ClusterHealth;

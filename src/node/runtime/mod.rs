@@ -2,11 +2,11 @@
 //! child processes.
 //!
 //! A process has a single async thread, because ten processes may share a machine with few cores. One further thread
-//! writes to the store, and a few [read](reader) for users. The async tasks are:
+//! writes to the store, and a few [read](reads::reader) for users. The async tasks are:
 //!
 //! - the [`driver`], which owns the node and performs its outputs in order;
-//! - one for each outgoing connection to a peer ([`links`]), and one for each incoming connection ([`inbound`]);
-//! - one for each client and each live stream ([`clients`]);
+//! - one for each outgoing connection to a peer ([`links`](network::links)), and one for each incoming connection ([`inbound`](network::inbound));
+//! - one for each client and each live stream ([`clients`](network::clients));
 //! - one that watches the host's other processes ([`siblings`]), one for signals, and one that restarts this process
 //!   ([`restart`]);
 //! - those that check the store and replace it if it is damaged ([`repair`]).
@@ -19,47 +19,34 @@
 //! cover what only a real process has: threads, pids, signals and connections.
 
 mod backup;
-mod backup_stream;
-mod clients;
-mod clock;
 mod commit_size;
-pub mod cores;
 mod driver;
 pub mod embedded;
 mod event;
-mod exec;
-mod file_times;
-mod inbound;
-mod inline_reads;
 mod lanes;
-mod lifeline;
-mod links;
 mod missing_data;
 mod monitoring;
 mod multiplex;
+mod network;
 mod notes;
 mod outcome;
-mod pids;
 mod place;
-mod pool;
 mod process;
-mod query_cache;
-mod reader;
+mod reads;
 mod repair;
 mod restart;
 mod settings;
-mod shared;
 mod siblings;
 pub mod supervise;
+pub mod system;
 mod tasks;
 #[cfg(test)]
 mod testing;
 mod writer;
 
+pub use backup::backup_stream::{RowsBackup, RowsSource};
 pub use backup::{BackupContents, MediaSource, create, read_head, remove_drafts, restore, restore_to_bucket, verify};
 pub use backup::{BackupError, BackupSummary, Blame, create_backup, restore_backup, verify_backup};
-pub use backup_stream::{RowsBackup, RowsSource};
-pub use file_times::FileTimes;
 pub use missing_data::{FIRST_INVITE, relations, restore_draft};
 pub use notes::measured_time;
 pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
@@ -68,6 +55,7 @@ pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occup
 pub use repair::crash::{exit_on_crash, exit_on_crash_below};
 pub use restart::{LocalNode, OPEN_DOOR};
 pub use settings::{count_expiring, store_bytes};
+pub use system::file_times::FileTimes;
 
 /// The header of a backup.
 pub use crate::store::BackupHead;

@@ -25,7 +25,7 @@ use tower::{Layer, service_fn};
 use super::event::Event;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::{convert, limits};
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 use gaggle_engine::wire::client::{ClusterStatus, HostStatus};
 use gaggle_engine::wire::health::{ClusterHealth, GatewayStatus};
 use gaggle_engine::wire::heartbeat::Life;
@@ -278,8 +278,8 @@ mod tests {
 
     use super::*;
     use gaggle_base::time::Hlc;
-    use gaggle_engine::core::node::Node;
-    use gaggle_engine::core::testing::{at, config, id, two_hosts};
+    use gaggle_engine::mesh::node::Node;
+    use gaggle_engine::mesh::testing::{at, config, id, two_hosts};
     use gaggle_engine::wire::health::ProcessReport;
     use gaggle_engine::wire::report::{HeardHost, HostHealth, HostReport};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use super::clock::sleep_until_beat;
 use super::place::HostPlace;
+use super::system::clock::sleep_until_beat;
 use crate::files::disk;
 use crate::store::DataFolder;
 use gaggle_base::time::{Wall, micros};

@@ -113,7 +113,7 @@ pub fn check_no_host_is_renamed(topology: &Topology, base: &Path) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_engine::core::testing::TWO_HOSTS;
+    use gaggle_engine::mesh::testing::TWO_HOSTS;
 
     #[test]
     fn a_renamed_host_does_not_begin_empty_beside_its_data() {

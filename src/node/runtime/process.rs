@@ -15,11 +15,8 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::clock::Clock;
 use super::event::Event;
-use super::exec::{own_command, replace_with};
 use super::outcome::Outcome;
-use super::pids::{self, PidFile, ProcessHandle};
 use super::place::{HostPlace, check_no_host_is_renamed};
 use super::repair::cloning::{self, Cloner};
 use super::repair::host::Repair;
@@ -29,6 +26,9 @@ use super::repair::watchdog;
 use super::restart::{self, Restart, Successor};
 use super::settings::SettingsSync;
 use super::supervise::{ChildMessage, PARENT, joint_start};
+use super::system::clock::Clock;
+use super::system::exec::{own_command, replace_with};
+use super::system::pids::{self, PidFile, ProcessHandle};
 use super::tasks::{self, Tasks};
 use super::writer::RunIn;
 use super::{monitoring, notes};
@@ -42,9 +42,9 @@ use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology::shared::Layers;
 use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
-use gaggle_engine::core::damage::Upkeep;
-use gaggle_engine::core::io::Input;
-use gaggle_engine::core::node::{NodeConfig, too_old};
+use gaggle_engine::mesh::damage::Upkeep;
+use gaggle_engine::mesh::io::Input;
+use gaggle_engine::mesh::node::{NodeConfig, too_old};
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::wire::health::UNFILLED;
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
@@ -128,7 +128,7 @@ pub fn run_node_with(options: NodeOptions, settings: Settings, file: PathBuf) ->
     // Resolve the executable's path now, because an upgrade may replace the file later.
     let program = std::env::current_exe().map_err(start_error)?;
     follow_parent()?;
-    if let Err(error) = super::lifeline::hold() {
+    if let Err(error) = super::system::lifeline::hold() {
         tracing::warn!(%error, "cannot create a lifeline: a failover from this process will take a little longer");
     }
     let process = LocalProcess::find(&options)?;

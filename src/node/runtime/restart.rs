@@ -35,18 +35,18 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::clock::sleep_until_beat;
 use super::event::Event;
-use super::exec::{own_command, replace_with};
-use super::file_times::FileTimes;
-use super::pids::{self, PidFile, ProcessHandle, ProcessState};
+use super::system::clock::sleep_until_beat;
+use super::system::exec::{own_command, replace_with};
+use super::system::file_times::FileTimes;
+use super::system::pids::{self, PidFile, ProcessHandle, ProcessState};
 use crate::settings::{Loss, live, report};
 use crate::store::LmdbStore;
 use cluster_turn::ClusterTurn;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::shared::{Key, Layers, Origin, Resolved};
 use gaggle_base::topology::{ProcessSpec, Settings, Topology, TopologyError};
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 use gaggle_net::{Handover, lookup};
 
 /// The interval between checks of the topology file.

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::clock::{Clock, sleep_until_beat};
 use super::place::HostPlace;
 use super::repair::host::is_writer;
+use super::system::clock::{Clock, sleep_until_beat};
 use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::capability;
@@ -21,7 +21,7 @@ use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions};
 use gaggle_engine::service::commit::store_state;
 use gaggle_engine::service::rows::Rows;
-use gaggle_engine::social::expiry::{self, Expiry};
+use gaggle_engine::social::compaction::expiry::{self, Expiry};
 use gaggle_engine::social::records::cluster;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;

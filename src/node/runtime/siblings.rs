@@ -16,13 +16,13 @@ use tokio::io::unix::AsyncFd;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::clock::sleep_until_beat;
 use super::event::Event;
-use super::lifeline;
-use super::pids::{OsProcess, PidFile, ProcessHandle, ProcessState, pid_path, read_pid_file};
+use super::system::clock::sleep_until_beat;
+use super::system::lifeline;
+use super::system::pids::{OsProcess, PidFile, ProcessHandle, ProcessState, pid_path, read_pid_file};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 use gaggle_engine::wire::heartbeat::Life;
 use gaggle_net::tasks::Tracker;
 
@@ -222,8 +222,8 @@ mod tests {
 
     use rustix::process::{Pid, kill_process};
 
-    use super::super::pids::{pid_folder, write_left, write_pid_file};
     use super::*;
+    use crate::runtime::system::pids::{pid_folder, write_left, write_pid_file};
 
     fn sleeper() -> Child {
         std::process::Command::new("sleep").arg("60").spawn().unwrap()

@@ -10,16 +10,16 @@ use std::sync::atomic::AtomicU64;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::clients::memory;
-use super::clock::{Clock, sleep_until_beat};
 use super::driver::{Driver, DriverChannels};
 use super::event::Event;
-use super::inbound;
-use super::links::Links;
-use super::pids;
-use super::reader::ReaderThreads;
-use super::shared::Shared;
+use super::network::clients::memory;
+use super::network::inbound;
+use super::network::links::Links;
+use super::network::shared::Shared;
+use super::reads::reader::ReaderThreads;
 use super::siblings::SiblingWatcher;
+use super::system::clock::{Clock, sleep_until_beat};
+use super::system::pids;
 use super::writer::{self, RunIn, WriterClock};
 use crate::files::FileServer;
 use crate::store::{LmdbStore, Store, disk_bytes};
@@ -27,8 +27,8 @@ use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::topology::HostSpec;
 use gaggle_client::MemoryConnection;
-use gaggle_engine::core::io::Input;
-use gaggle_engine::core::node::{Node, NodeConfig};
+use gaggle_engine::mesh::io::Input;
+use gaggle_engine::mesh::node::{Node, NodeConfig};
 use gaggle_engine::service::commit::{self, WriterMark};
 use gaggle_engine::wire::heartbeat::{Duty, Life};
 use gaggle_engine::wire::peer::{PeerHello, PeerMessage};
@@ -188,8 +188,8 @@ mod tests {
     use super::*;
     use crate::store::{MemoryStore, SUBFOLDER, StoreIdentity};
     use gaggle_base::id::Epoch;
-    use gaggle_engine::core::io::{Output, Outputs};
-    use gaggle_engine::core::testing::{at, id, one_of_two};
+    use gaggle_engine::mesh::io::{Output, Outputs};
+    use gaggle_engine::mesh::testing::{at, id, one_of_two};
 
     #[test]
     fn a_new_process_does_not_fence_a_primary_that_is_slow_to_connect() {

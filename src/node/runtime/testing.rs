@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::event::Event;
-use super::inbound;
-use super::shared::Shared;
+use super::network::inbound;
+use super::network::shared::Shared;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::topology::Topology;

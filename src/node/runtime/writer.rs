@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::mpsc;
 
-use super::clock::Clock;
 use super::commit_size::{CommitSize, Received};
 use super::event::Event;
+use super::system::clock::Clock;
 use crate::store::{Store, StoreError};
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::{ClockBounds, Wall};
-use gaggle_engine::core::io::{CommitError, Input};
+use gaggle_engine::mesh::io::{CommitError, Input};
 use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
 use gaggle_net::tasks::Tracker;
 
@@ -174,7 +174,7 @@ mod tests {
 
     use super::*;
     use gaggle_base::id::VersionVector;
-    use gaggle_engine::core::testing::{committed, store_state};
+    use gaggle_engine::mesh::testing::{committed, store_state};
     use gaggle_engine::service::commit::{Committed, Fenced, StoreState, WriteOutcome};
     use gaggle_engine::service::rows::Rows;
 

@@ -39,7 +39,7 @@ use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::service::rows::{Rows, Table, Walk};
 use gaggle_engine::service::tables::Tables;
 use gaggle_engine::service::{DigestSum, digest_of, search_index};
-use gaggle_engine::social::uploads;
+use gaggle_engine::social::posts::uploads;
 use gaggle_engine::wire::files::Content;
 
 const MAGIC: [u8; 12] = *b"gagglebackup";

@@ -13,8 +13,8 @@ use gaggle_web::ids;
 use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::app_request::Batch;
 use gaggle_web::server::caller::{Caller, User};
-use gaggle_web::server::exchange::Batch;
 
 /// Each marker's name, and the setting that stores it.
 const MARKERS: [(&str, Collection); 2] =

@@ -11,7 +11,7 @@ use gaggle_engine::wire::events::{EventKind, Recorded};
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::links::{links, reach};
+use gaggle_web::hosting::host_links::{links, reach};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, NO_USER, Scope};
 use gaggle_web::server::caller::{Caller, User, Visitor};

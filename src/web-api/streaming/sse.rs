@@ -13,7 +13,7 @@ use crate::streaming::announcements::Watcher;
 use crate::streaming::subscription::{Event, PING, Subscription, access_revoked, next};
 use gaggle_web::error::ApiResult;
 use gaggle_web::server::caller::Caller;
-use gaggle_web::server::restart::EndlessResponse;
+use gaggle_web::server::connections::restart::EndlessResponse;
 
 /// The most events queued for the connection, which sends them in one write.
 const EVENTS_WAITING_MAX: usize = 16;

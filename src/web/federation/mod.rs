@@ -9,14 +9,14 @@
 //! | [`consent`] | requests for approval, and the responses to ours |
 //! | [`threads`], [`profiles`] | walk the replies to a post, and the collections of an account |
 //! | [`links`] | verifies the links in profiles |
-//! | [`relays`] | subscribes to relays, and stores what they pass on |
-//! | [`inbox`], [`activities`] | verify an activity, and apply it |
-//! | [`forwarded`], [`reports`] | an activity that another account passes on; a `Flag` |
+//! | [`relays`](incoming::relays) | subscribes to relays, and stores what they pass on |
+//! | [`inbox`](incoming::inbox), [`activities`](incoming::activities) | verify an activity, and apply it |
+//! | [`forwarded`](incoming::third_party), [`reports`](incoming::reports) | an activity that another account passes on; a `Flag` |
 //! | [`forwarding`] | passes a remote author's signed activity on to the followers of local accounts |
-//! | [`unknown`] | an activity about something that only another host may know |
-//! | [`deferred`], [`replay`] | store such an activity, and apply it later |
-//! | [`follows`] | corrects a server that believes in a follow which this site lacks |
-//! | [`moves`] | carries follows, blocks and the like over to an account's successor |
+//! | [`unknown`](incoming::unknown) | an activity about something that only another host may know |
+//! | [`deferred`](incoming::deferred), [`replay`](incoming::replay) | store such an activity, and apply it later |
+//! | [`follows`](incoming::follows) | corrects a server that believes in a follow which this site lacks |
+//! | [`moves`](incoming::moves) | carries follows, blocks and the like over to an account's successor |
 //! | [`resolve`], [`backfill`] | fetch what a user searches for or opens |
 //! | [`missing`] | fetches the posts again that their server did not find |
 //! | [`documents`], [`envelopes`] | local accounts, posts and activities as documents |
@@ -28,12 +28,9 @@
 //!
 //! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
 
-pub(crate) mod account_updates;
 pub mod accounts;
-mod activities;
 pub mod backfill;
 mod consent;
-mod deferred;
 mod delivery;
 mod documents;
 pub mod drafts;
@@ -41,32 +38,25 @@ mod envelopes;
 mod fetch;
 mod fetchers;
 mod followers;
-mod follows;
-pub(crate) mod forwarded;
 mod forwarding;
-mod inbox;
+pub mod incoming;
 pub mod links;
 mod missing;
-pub mod moves;
 mod policies;
 mod posts;
 mod profiles;
 mod recipients;
-mod relays;
-mod replay;
-mod reports;
 pub mod resolve;
 mod sanctions;
 pub mod serve;
 mod signer;
 pub mod site;
 mod threads;
-mod unknown;
 pub(crate) mod upkeep;
 
 use crate::server::state::Routes;
 
 /// The routes of inboxes and collections. Accounts and posts share their URLs with the web UI ([`serve::negotiate`]).
 pub(crate) fn routes() -> Routes {
-    inbox::routes().merge(serve::routes())
+    incoming::inbox::routes().merge(serve::routes())
 }

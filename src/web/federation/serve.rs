@@ -18,7 +18,7 @@ use super::{consent, documents, fetchers, followers, signer};
 use crate::error::{ApiError, ApiResult};
 use crate::former::post_uri;
 use crate::ids;
-use crate::server::rate_limits::{Principal, address};
+use crate::server::quotas::rate_limits::{Principal, address};
 use crate::server::routing::get;
 use crate::server::state::{Gateway, Routes};
 use gaggle_base::id::UserId;

@@ -10,7 +10,7 @@ use super::site::{Site, is_transient};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
 use crate::server::former_requests::SentUri;
-use crate::server::rate_limits::{Principal, address};
+use crate::server::quotas::rate_limits::{Principal, address};
 use gaggle_federation::signature::{Request, Signature};
 use gaggle_federation::{Document, authority};
 

@@ -6,10 +6,11 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::incoming::{relays, replay};
 use super::site::{Site, unavailable};
-use super::{delivery, missing, relays, replay, sanctions};
+use super::{delivery, missing, sanctions};
 use crate::error::{ApiError, ApiResult};
-use crate::readiness::leader;
+use crate::hosting::readiness::leader;
 use crate::server::federation::{Federation, Rules};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::retry::Retry;
+use crate::server::connections::tls::CurrentCertificate;
 use crate::server::state::Gateway;
-use crate::server::tls::CurrentCertificate;
 use crate::worker::{Step, Worker};
 use gaggle_node::certificate::Certificate;
 use gaggle_node::runtime::FileTimes;

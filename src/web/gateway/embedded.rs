@@ -11,8 +11,8 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::{Api, CurrentGateway, DoorOptions, Opened, build_runtime, respond, serve};
 use crate::outbound::SimulatedNetwork;
-use crate::server::connection::Connection;
-use crate::server::listener::{Port, bind};
+use crate::server::connections::connection::Connection;
+use crate::server::connections::listener::{Port, bind};
 use crate::server::state::Gateway;
 use gaggle_base::topology::Settings;
 use gaggle_client::MemoryBackend;

@@ -25,9 +25,9 @@ use futures_util::future::join_all;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
+use crate::hosting::services::{Service, Watched};
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use crate::services::{Service, Watched};
 use crate::worker::{Step, Worker};
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::alerts::delivery;
 use crate::error::ApiResult;
+use crate::hosting::alerts::delivery;
 use crate::server::caller::Caller;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Role;

@@ -6,10 +6,10 @@ use super::auto_delete;
 use super::push::{Message, Pusher};
 use super::slot::Slot;
 use super::{loops, poll_end, preview, publish, severance, twins};
-use crate::alerts::delivery;
 use crate::error::ApiError;
-use crate::federation::account_updates;
-use crate::federation::forwarded;
+use crate::federation::incoming::account_updates;
+use crate::federation::incoming::third_party;
+use crate::hosting::alerts::delivery;
 use crate::oauth::{letters, mail};
 use crate::outbound::OutboundError;
 use crate::retry::Retry;
@@ -51,7 +51,7 @@ pub(super) async fn perform(
             pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: Some(topic) }, slot).await
         }
         Task::Refetch(post, updated, deadline) => {
-            Box::pin(forwarded::refetch(gateway, post, *updated, *deadline)).await
+            Box::pin(third_party::refetch(gateway, post, *updated, *deadline)).await
         }
         Task::RefetchAccount(user, _) => Box::pin(account_updates::refetch(gateway, *user)).await,
         Task::Alert(key, at, channel) => delivery::run(gateway, *key, *at, *channel).await,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::readiness::leader;
+use crate::hosting::readiness::leader;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
 use gaggle_base::capability;

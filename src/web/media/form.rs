@@ -16,7 +16,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::params::Params;
 use crate::server::caller::Caller;
 use crate::server::middleware::{LONG_BODY_MAX, is_multipart};
-use crate::server::upload_slots::UploadPermit;
+use crate::server::quotas::upload_slots::UploadPermit;
 use gaggle_media::{Job, Limits, Purpose};
 
 /// The most bytes that the multipart parser may hold without yielding any. It would buffer a body without boundaries whole.

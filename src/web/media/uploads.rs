@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use crate::error::{ApiError, ApiResult};
 use crate::media::form::Received;
 use crate::server::caller::Caller;
-use crate::server::upload_slots::UploadPermit;
+use crate::server::quotas::upload_slots::UploadPermit;
 use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::error::Reason;

@@ -4,7 +4,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::oauth::error::oauth_error;
 use crate::oauth::sign_ups;
 use crate::server::caller::Visitor;
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use crate::server::unknown_tokens::{DECLINED, PENDING};
 use gaggle_base::capability;
 use gaggle_base::convert::address_spellings;

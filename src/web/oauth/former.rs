@@ -5,7 +5,7 @@
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};

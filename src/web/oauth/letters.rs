@@ -1,10 +1,10 @@
 //! E-mail that informs a user, and has no secret link. A log entry causes each, so none is lost if a gateway dies.
 
 use crate::entities::account::handle;
+use crate::hosting::services::smtp::Sender;
 use crate::locale::Locale;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
-use crate::services::smtp::Sender;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::entrance::Decision;

@@ -14,7 +14,7 @@ use crate::params::required;
 use crate::server::browser::{cookie, is_loopback, is_same_origin};
 use crate::server::caller::{Caller, Visitor};
 use crate::server::passwords::check_length;
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use crate::server::staff;
 use crate::server::state::Gateway;
 use crate::token::Token;

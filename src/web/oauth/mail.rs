@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
+use crate::hosting::services::smtp::{Outcome, STEP_MAX, Sender};
 use crate::locale::Locale;
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
-use crate::services::smtp::{Outcome, STEP_MAX, Sender};
 use crate::token::typed_code;
 use gaggle_base::capability;
 use gaggle_base::id::UserId;

@@ -17,7 +17,7 @@ use crate::params::Params;
 use crate::server::browser::{self, is_cross_origin};
 use crate::server::caller::Visitor;
 use crate::server::passwords::check_length;
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use crate::server::routing::{get, post};
 use crate::server::state::{Gateway, Routes};
 use crate::token::Token;

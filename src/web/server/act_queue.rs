@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::connection::Connection;
-use super::subject::Subject;
+use super::act_subject::Subject;
+use super::connections::connection::Connection;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -209,7 +209,7 @@ mod tests {
     use gaggle_base::id::{EntryId, Origin, Seq};
 
     use super::*;
-    use crate::server::subject::tests::of;
+    use crate::server::act_subject::tests::of;
 
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_only_for_earlier_ones_of_its_user_on_its_subject() {

@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::app_slots::Slots;
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use crate::server::state::Gateway;
 use crate::token::{app_of_secret, secret};
 use gaggle_base::id::UserId;

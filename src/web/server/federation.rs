@@ -8,8 +8,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use url::Url;
 
-use super::deferred_quota::Usage;
 use super::former::Former;
+use super::quotas::deferred_quota::Usage;
 use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;

@@ -22,11 +22,12 @@ use tower_http::compression::predicate::{Predicate, SizeAbove};
 
 use crate::error::{ApiError, ApiResult};
 use crate::locale::Locale;
-use crate::server::exchange::Exchange;
+use crate::server::app_request::Exchange;
 use crate::server::former_requests::{self, Translated};
-use crate::server::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, exact_address};
+use crate::server::quotas::rate_headers;
+use crate::server::quotas::rate_limits::{LoginMark, Principal, RESPONSE_PART_BYTES, exact_address};
 use crate::server::state::{Gateway, Routes};
-use crate::server::{bearer, browser, local_gateways, rate_headers};
+use crate::server::{bearer, browser, local_gateways};
 use gaggle_base::convert::{network, to_usize};
 use gaggle_client::Place;
 use gaggle_net::tasks::Tracker;

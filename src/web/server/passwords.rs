@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 use crate::error::{ApiError, ApiResult};
-use crate::server::rate_limits::Principal;
+use crate::server::quotas::rate_limits::Principal;
 use gaggle_base::id::{PostText, UserName};
 use gaggle_base::topology::Topology;
 use gaggle_client::{PASSWORD_CHARS_MAX, PASSWORD_CHARS_MIN, Places, stretch_password};

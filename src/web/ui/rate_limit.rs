@@ -10,7 +10,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use tokio::time::{Instant, sleep};
 
 use crate::error::{ApiError, ApiResult};
-use crate::server::rate_limits::address;
+use crate::server::quotas::rate_limits::address;
 use gaggle_base::budget::Budget;
 use gaggle_base::topology::Web;
 

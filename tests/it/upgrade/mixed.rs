@@ -11,8 +11,8 @@ use tokio::task::block_in_place;
 use tokio::time::timeout;
 
 use super::{PROCESSES, check_restricted_posts_are_rejected};
-use crate::cloning;
-use crate::released::{self, columns, once_upgraded, read};
+use crate::data::released::{self, columns, once_upgraded, read};
+use crate::faults::cloning;
 use gaggle_base::capability;
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;

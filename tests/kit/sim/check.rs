@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use gaggle_base::id::{EntryId, HostId, ProcessId, Seq, UserId};
 use gaggle_base::topology::{Readers, Role};
-use gaggle_engine::core::node::Node;
+use gaggle_engine::mesh::node::Node;
 use gaggle_engine::service::answer;
 use gaggle_engine::service::log_digest;
 use gaggle_engine::service::query::{Answer, Query, Question};

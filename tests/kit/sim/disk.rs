@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use gaggle_base::id::{EntryId, Epoch, Seq, VersionVector};
 use gaggle_base::limits;
-use gaggle_engine::core::io::{CommitError, Input, Output};
+use gaggle_engine::mesh::io::{CommitError, Input, Output};
 use gaggle_engine::replica::keys;
 use gaggle_engine::service::answer;
 use gaggle_engine::service::commit::{self, Committed, StoreDisk, StoreState, Write, WriteId, WriterMark};
@@ -448,7 +448,9 @@ impl World {
         let mut all = Vec::new();
         for bytes in &Vec::from_iter(logged) {
             if let Ok::<AnyEntry, _>(entry) = gaggle_engine::replica::entry::parse(bytes) {
-                if super::clock_leaps::is_correction(&entry) || super::rollbacks::is_bookkeeping(&entry) {
+                if super::failures::clock_leaps::is_correction(&entry)
+                    || super::failures::rollbacks::is_bookkeeping(&entry)
+                {
                     continue;
                 }
                 self.note_expiry(&entry);

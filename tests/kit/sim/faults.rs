@@ -6,22 +6,23 @@
 //! The plan is drawn before the run begins, and each fault has its own random stream. Removing one fault therefore
 //! leaves the times and random choices of the others unchanged, which [`super::minimise`] relies on.
 //!
-//! Faults stay within what the guarantees tolerate. Only one host ever loses its disk ([`super::losses`]), so an entry
+//! Faults stay within what the guarantees tolerate. Only one host ever loses its disk ([`super::failures::losses`]), so an entry
 //! that two hosts held must survive.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use gaggle_base::topology::Topology;
-use gaggle_engine::core::io::Input;
-use gaggle_engine::core::node::Node;
+use gaggle_engine::mesh::io::Input;
+use gaggle_engine::mesh::node::Node;
 use gaggle_engine::wire::heartbeat::Duty;
 
 use super::dice::SeededRng;
-use super::drains::{self, End};
+use super::failures::damage;
+use super::failures::drains::{self, End};
+use super::failures::rollbacks::{self, Accident};
 use super::people::Memory;
-use super::rollbacks::{self, Accident};
 use super::world::{Event, State, World, micros};
-use super::{Mutant, Options, Scenario, damage, upgrades};
+use super::{Mutant, Options, Scenario, upgrades};
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

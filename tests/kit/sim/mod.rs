@@ -44,22 +44,17 @@ mod answers;
 mod apps;
 mod check;
 mod clock;
-mod clock_leaps;
 mod compaction;
 mod counts;
-mod damage;
 mod dice;
 mod disk;
-mod drains;
+mod failures;
 mod faults;
 mod history;
-#[cfg(test)]
-mod host_loss;
 mod hunt;
 mod journal;
 mod leaks;
 mod load;
-mod losses;
 mod members;
 pub mod minimise;
 mod mutants;
@@ -68,7 +63,6 @@ mod pages;
 mod people;
 mod process;
 mod queue;
-mod rollbacks;
 mod shape;
 mod streams;
 mod upgrades;
@@ -91,9 +85,9 @@ pub use world::{Failure, seconds};
 pub enum Scenario {
     /// Random faults, chosen by the seed.
     Drawn,
-    /// A host's disk is rolled back while all other hosts are down ([`losses`]).
+    /// A host's disk is rolled back while all other hosts are down ([`losses`](failures::losses)).
     PutBackAlone,
-    /// The drawn faults, with rollbacks, clones or lost rows in nearly every run ([`rollbacks`]).
+    /// The drawn faults, with rollbacks, clones or lost rows in nearly every run ([`rollbacks`](failures::rollbacks)).
     Accidents,
     /// A scripted week of operational incidents, one after another ([`week`]).
     Week,

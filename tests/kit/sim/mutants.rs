@@ -22,10 +22,10 @@ use gaggle_engine::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_engine::wire::repair::RepairMessage;
 
 use super::apps::AppBug;
+use super::failures::rollbacks::Accident;
 use super::faults::Kind;
 use super::leaks::Leak;
 use super::named;
-use super::rollbacks::Accident;
 use super::shape::{Logs, Posts};
 use super::world::World;
 

@@ -11,7 +11,7 @@
 //! back until it heals. Datagrams may be lost, duplicated or reordered.
 
 use gaggle_base::id::ProcessId;
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 use gaggle_engine::wire::heartbeat::{Heartbeat, Pulse};
 use gaggle_engine::wire::peer::{Lane, PeerHello, PeerMessage};
 

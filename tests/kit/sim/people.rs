@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 
 use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey, RequestId, SessionToken, UserId};
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::mesh::io::{Input, Rank};
 use gaggle_engine::service::admission::WriteOp;
 use gaggle_engine::service::post::{Post, PostId};
 use gaggle_engine::service::query::{ListPart, LiveList, Question};

@@ -6,8 +6,8 @@
 
 use gaggle_base::time::ClockBounds;
 use gaggle_base::topology::EngineSettings;
-use gaggle_engine::core::io::Input;
-use gaggle_engine::core::node::{Node, NodeConfig};
+use gaggle_engine::mesh::io::Input;
+use gaggle_engine::mesh::node::{Node, NodeConfig};
 use gaggle_engine::service::commit;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::heartbeat::Life;

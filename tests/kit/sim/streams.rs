@@ -6,7 +6,7 @@ use super::journal::Journaled;
 use super::members::ReadFor;
 use super::world::World;
 use gaggle_base::id::Epoch;
-use gaggle_engine::core::io::{Input, ReadId};
+use gaggle_engine::mesh::io::{Input, ReadId};
 use gaggle_engine::service::commit;
 use gaggle_engine::service::feed::{LiveRead, StreamIndex};
 

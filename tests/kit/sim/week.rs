@@ -9,8 +9,8 @@ use std::fmt;
 
 use gaggle_base::limits;
 use gaggle_base::topology::PostsKept;
-use gaggle_engine::core::io::Input;
-use gaggle_engine::core::node::Node;
+use gaggle_engine::mesh::io::Input;
+use gaggle_engine::mesh::node::Node;
 use gaggle_engine::wire::{self, heartbeat::Duty};
 
 use super::faults::Undo;

@@ -9,12 +9,12 @@ use qrcode::{EcLevel, QrCode};
 use serde_json::json;
 
 use crate::context::{Context, TopologyFileExt as _};
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::wrap::columns;
 use crate::failure::{Failure, Kind};
 use crate::output::{rfc3339, seconds_text};
 use crate::runner::{CliCommand, as_person};
 use crate::session::{Acknowledged, Session};
-use crate::wrap::columns;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;

@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tracing::Level;
 
 use crate::context::{Context, TopologyFile, TopologyFileExt as _};
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::journal;
 use crate::options::LogOptions;

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
 use crate::context::Context;
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::output::{Output, rfc3339, seconds_text};
 use crate::runner::{CliCommand, as_operator};

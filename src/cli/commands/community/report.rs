@@ -3,11 +3,11 @@
 use clap::{Args, ValueEnum};
 use serde_json::json;
 
+use crate::display::short_id::short_id;
 use crate::failure::{Failure, Retry};
 use crate::options::RequestOptions;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use crate::short_id::short_id;
 use gaggle_base::convert;
 use gaggle_client::v2::admin_model::{self, Classification};
 use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use tokio_util::sync::CancellationToken;
 
 use crate::context::{Context, TopologyFileExt as _};
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::output::{bytes_text, rfc3339, seconds_text};
 use crate::runner::{CliCommand, cancellable, interruptible, on_one_thread};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::context::Context;
-use crate::escape::json_line;
+use crate::display::escape::json_line;
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::runner::{CliCommand, as_operator};

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::output::Output;
 use crate::session::Session;

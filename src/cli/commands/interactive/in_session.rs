@@ -12,7 +12,7 @@ use crate::commands::posting::switches::Un;
 use crate::commands::posting::{delete, dm, edit, post, quote, reply, switches};
 use crate::commands::reading::{notifications, search, thread, timeline};
 use crate::commands::users::{followers, join, leave, list, profile};
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::input::{is_option, option_in};
 use crate::runner::UserCommand;

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use crate::context::Context;
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::runner::{CliCommand, as_operator};
 use gaggle_node::files::EventFolder;

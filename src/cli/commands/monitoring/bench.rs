@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 
 use crate::cluster::with_cluster;
 use crate::context::{Context, Target};
+use crate::display::wrap::columns;
 use crate::failure::{Failure, Kind};
 use crate::options::{ack_level, seconds};
 use crate::output::{Output, read_or_not};
 use crate::runner::{CliCommand, interruptible, on_all_cores, on_one_thread};
 use crate::session;
 use crate::table::table_within;
-use crate::wrap::columns;
 use gaggle_base::topology::AckLevel;
 use gaggle_client::ClientEndpoint;
 use gaggle_ops::bench::{self, Plan, Report, Subject, Usage, Workload, per_second};

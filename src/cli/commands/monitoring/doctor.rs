@@ -4,7 +4,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::context::Context;
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::output::{Output, Paint, read_or_not};
 use crate::runner::{CliCommand, interruptible, on_one_thread};

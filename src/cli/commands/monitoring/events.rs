@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use crate::context::Context;
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::runner::{CliCommand, interruptible, on_one_thread};

@@ -3,7 +3,8 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::escape::{escape, escape_lines};
+use crate::display::escape::{escape, escape_lines};
+use crate::display::short_id::short_id;
 use crate::failure::Failure;
 use crate::options::RequestOptions;
 use crate::output::told_deleted;
@@ -11,7 +12,6 @@ use crate::output::{Paint, prefix};
 use crate::posts;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use crate::short_id::short_id;
 use gaggle_base::limits;
 use gaggle_client::PostId;
 use gaggle_client::v2::{Operation, PostDetails, PostView, Timeline};

@@ -4,14 +4,14 @@ use clap::Args;
 use serde_json::json;
 
 use crate::commands::posting::post::{self, other_mentions};
-use crate::escape::escape;
+use crate::display::escape::escape;
+use crate::display::when::Reading;
 use crate::failure::Failure;
 use crate::input::post_text;
 use crate::options::RequestOptions;
 use crate::output::{Paint, post_json, prefix};
 use crate::runner::UserCommand;
 use crate::session::Session;
-use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;

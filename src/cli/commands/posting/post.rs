@@ -15,6 +15,7 @@ use serde_json::json;
 use tokio::task::JoinHandle;
 
 use crate::context::Context;
+use crate::display::short_id::short_id;
 use crate::failure::{Failure, Kind};
 use crate::input::{self, Line, post_text, post_texts};
 use crate::options::{RequestOptions, ack_level, visibility};
@@ -22,7 +23,6 @@ use crate::output::{Output, read_or_not, rfc3339};
 use crate::runner::{CliCommand, UserCommand, as_person};
 use crate::session::gateway::Uploader;
 use crate::session::{Acknowledged, Session};
-use crate::short_id::short_id;
 use crate::tasks::print_aside;
 use gaggle_base::build;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;

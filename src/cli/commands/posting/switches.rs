@@ -5,11 +5,11 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use serde_json::json;
 
 use crate::context::Context;
+use crate::display::when::Reading;
 use crate::failure::{Failure, Retry};
 use crate::options::{RequestOptions, visibility};
 use crate::runner::{CliCommand, UserCommand, as_operator};
 use crate::session::Session;
-use crate::when::Reading;
 use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;

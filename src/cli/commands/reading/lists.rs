@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::output::prefix;
 use crate::runner::UserCommand;

@@ -6,12 +6,12 @@ use clap::Args;
 use serde_json::json;
 use tokio::sync::watch;
 
+use crate::display::when::Reading;
 use crate::failure::{Failure, Retry};
 use crate::output::{Output, prefix, rfc3339, with_audience_and_warning};
 use crate::runner::UserCommand;
 use crate::session::Session;
 use crate::tasks::print_aside;
-use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_client::v2::{Action, Notification, StreamEvent, StreamKind};

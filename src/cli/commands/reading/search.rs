@@ -4,10 +4,10 @@ use clap::Args;
 
 use crate::commands::reading::thread;
 use crate::commands::users::profile;
+use crate::display::when::Reading;
 use crate::failure::{Failure, Kind};
 use crate::runner::UserCommand;
 use crate::session::Session;
-use crate::when::Reading;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;

@@ -2,11 +2,11 @@
 
 use clap::Args;
 
+use crate::display::remote_posts::whole_text;
+use crate::display::when::Reading;
 use crate::failure::Failure;
-use crate::remote_posts::whole_text;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::v2::{PostView, Timeline};
 

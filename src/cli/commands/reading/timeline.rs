@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use clap::Args;
 use jiff::Zoned;
 
+use crate::display::when::{self, Reading};
 use crate::failure::Failure;
 use crate::output::prefix;
 use crate::runner::UserCommand;
 use crate::session::{Period, Session};
 use crate::tasks::print_aside;
-use crate::when::{self, Reading};
 use gaggle_base::convert;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use crate::options::RequestOptions;
 use crate::output::prefix;

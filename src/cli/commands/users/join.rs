@@ -3,7 +3,7 @@
 use clap::Args;
 use serde_json::json;
 
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::options::RequestOptions;
 use crate::runner::UserCommand;

@@ -3,7 +3,7 @@
 use clap::Args;
 use serde_json::{Map, json};
 
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::output::Paint;
 use crate::runner::UserCommand;

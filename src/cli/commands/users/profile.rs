@@ -6,7 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 
-use crate::escape::{escape, escape_lines};
+use crate::display::escape::{escape, escape_lines};
+use crate::display::when::Reading;
 use crate::failure::{Failure, Kind, Retry};
 use crate::input::text_within;
 use crate::options::visibility;
@@ -14,7 +15,6 @@ use crate::output::{Output, Paint, count_text, rfc3339, seconds_text};
 use crate::runner::UserCommand;
 use crate::session::Session;
 use crate::session::gateway::Uploader;
-use crate::when::Reading;
 use gaggle_base::limits;
 use gaggle_client::text::TextLimit;
 use gaggle_client::v2::{Action, Collection, Operation, Profile, Timeline, Value, Visibility};

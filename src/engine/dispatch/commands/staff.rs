@@ -3,12 +3,12 @@
 //! Only operators may change a setting or reject a sign-up, so a gateway sends those commands with the operators' key.
 //! The primary then checks the role of the user whom the audit event names; an older one relies on the gateway's check.
 
-use crate::social::roles::needs;
+use crate::social::moderation::roles::needs;
+use crate::social::moderation::{self, roles};
 use crate::social::standing::strikes;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::view::View;
-use crate::social::{moderation, roles};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;

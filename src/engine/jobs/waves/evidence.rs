@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::social::waves::sketch::agreement;
+use crate::social::moderation::waves::sketch::agreement;
 use gaggle_protocol::model::users::wave::{Contact, Feature, FeatureKind};
 
 /// The threads, contacts or accounts that make a wave.

@@ -7,8 +7,8 @@ mod window;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::social::waves::sketch::{agreement, consensus};
-use crate::social::waves::stored::{self, covers};
+use crate::social::moderation::waves::sketch::{agreement, consensus};
+use crate::social::moderation::waves::stored::{self, covers};
 use evidence::Sighting;
 use gaggle_base::time::{Hlc, micros};
 use gaggle_protocol::model::requests::operation::Operation;

@@ -6,7 +6,7 @@ use crate::replica::rows::Table;
 use crate::service::admission::AdmissionResult;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::host::{Host, key, user};
-use crate::social::streams::{StreamSubscription, advance_streams};
+use crate::social::timelines::streams::{StreamSubscription, advance_streams};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::replica::memory_tables::{Tables, Transaction};
 use crate::replica::rows::{Changed, Rows, RowsMut, RowsVersion, Table, Walk};
 use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};

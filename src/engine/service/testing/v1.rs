@@ -46,7 +46,7 @@ pub(crate) fn advance_by(
     upto: &VersionVector,
     feeds: &[Subscription],
 ) -> (Vec<crate::service::feed::FeedStep>, VersionVector) {
-    use crate::social::streams::{StepLimits, step};
+    use crate::social::timelines::streams::{StepLimits, step};
     let feeds: Vec<_> = feeds.iter().cloned().map(Into::into).collect();
     crate::service::read::step_into_v1(step(StepLimits { entries, lookups }, rows, from, upto, &feeds))
 }

@@ -1,6 +1,6 @@
 //! The rows that a reader's cache saves, above all for an account that follows thousands.
 
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::service::testing::scale::{Site, mark, name, text};
 use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::dispatch::commands::stored::CommandRequest;
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::service::admission::AdmissionRules;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::requests;

@@ -2,7 +2,7 @@
 
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::dispatch::query::QueryRequest;
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::replica::rows::{RowsMut, Table};
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, composed, mark, reply};

@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use crate::dispatch::query::QueryRequest;
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::replica::digest::Digested;
 use crate::replica::memory_tables::Tables;
 use crate::replica::merge;

@@ -1,9 +1,9 @@
-//! Commits one part of a [bulk action](crate::social::bulk). Each write can be repeated, so a failure undoes none.
+//! Commits one part of a [bulk action](crate::social::moderation::bulk). Each write can be repeated, so a failure undoes none.
 
 use super::Writer;
 use crate::dispatch::commands::stored::{CommandRequest, Performed};
-use crate::social::bulk::state::State;
-use crate::social::bulk::step::{self, Write};
+use crate::social::moderation::bulk::state::State;
+use crate::social::moderation::bulk::step::{self, Write};
 use crate::social::tables::view::View;
 use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};

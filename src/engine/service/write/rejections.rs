@@ -2,7 +2,7 @@
 
 use super::Writer;
 use crate::dispatch::commands::stored::Performed;
-use crate::social::federation::{corrections, outbox, rejections};
+use crate::social::federation::outgoing::{corrections, outbox, rejections};
 use crate::social::tables::view::View;
 use gaggle_base::build;
 use gaggle_base::error::Refusal;

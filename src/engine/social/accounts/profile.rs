@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 
 use unicode_normalization::char::is_combining_mark;
 
+use crate::replica::caching::memo::Cached;
 use crate::replica::keys::Timestamp;
-use crate::replica::memo::Cached;
 use crate::replica::rows;
 use crate::social::context::{Context, bad_request};
 use crate::social::counts::Counter;
 use crate::social::moderation;
-use crate::social::roles;
+use crate::social::moderation::roles;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};

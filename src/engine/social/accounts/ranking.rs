@@ -7,7 +7,7 @@ use super::profile;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::moderation;
-use crate::social::newcomers::Newcomers;
+use crate::social::moderation::newcomers::Newcomers;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};

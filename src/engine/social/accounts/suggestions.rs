@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{profile, ranking};
 use crate::social::counts::Counter;
 use crate::social::moderation::Hidden;
-use crate::social::newcomers::Newcomers;
+use crate::social::moderation::newcomers::Newcomers;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
 use crate::social::viewer::{Follows, Viewer};

@@ -1,11 +1,11 @@
 //! Accounts as moderators see them: the public profile, also while it is suspended.
 
 use crate::social::accounts::{profile, ranking};
+use crate::social::moderation::{self, roles};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::view::View;
 use crate::social::viewer::Admitted;
 use crate::social::viewer::Viewer;
-use crate::social::{moderation, roles};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::admin_views::{AccountView, Listing};

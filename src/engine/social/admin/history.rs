@@ -1,6 +1,6 @@
 //! What staff have done about one account: its entries in the audit log, and its part in bulk actions.
 
-use crate::social::bulk::state::{State, action_of};
+use crate::social::moderation::bulk::state::{State, action_of};
 use crate::social::moderation::causes::{History, Write};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};

@@ -1,23 +1,26 @@
 //! Reads for administration. Only operators and gateways may send them, and a gateway only for itself or for staff.
 
 mod accounts;
+pub(crate) mod announcements;
+pub(crate) mod branding;
 mod history;
 mod metrics;
 mod posts;
 mod reports;
+pub(crate) mod sanctions;
 mod selection;
 mod site;
 mod waves;
 
-use crate::social::bulk;
 use crate::social::dates::annotate;
-use crate::social::domain_blocks;
 use crate::social::federation::size::fit;
-use crate::social::roles;
+use crate::social::moderation::bulk;
+use crate::social::moderation::roles;
+use crate::social::personal::domain_blocks;
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use crate::social::trends;
+use crate::social::timelines::trends;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;

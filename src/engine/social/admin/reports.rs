@@ -2,10 +2,10 @@
 
 use super::{accounts, posts};
 use crate::social::accounts::profile;
+use crate::social::moderation::{self, evidence};
 use crate::social::tables::journal;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use crate::social::{evidence, moderation};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;

@@ -3,12 +3,13 @@
 use super::accounts;
 use crate::social::accounts::ranking;
 use crate::social::auth::issuers;
+use crate::social::auth::sign_up_defences;
+use crate::social::moderation::{self, bulk};
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records, remote};
-use crate::social::{bulk, entrance, moderation};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
@@ -137,7 +138,8 @@ fn matches(view: View<'_>, selection: &Selection, user: UserId) -> bool {
         && selection.filter.name.as_deref().is_none_or(has_name)
         && selection.invite.is_none_or(|wanted| invite(view, user) == Some(wanted))
         && selection.invited_by.as_deref().is_none_or(is_inviter)
-        && (!selection.needs_addresses() || selection.has_addresses(&entrance::addresses(view, user, selection.now)))
+        && (!selection.needs_addresses()
+            || selection.has_addresses(&sign_up_defences::addresses(view, user, selection.now)))
         && moderation::check_not_deleted(rows, user).is_ok()
 }
 

@@ -1,6 +1,6 @@
 //! The site's settings and announcements.
 
-use crate::social::announcements::reactions;
+use crate::social::admin::announcements::reactions;
 use crate::social::records::list;
 use crate::social::tables::view::View;
 use gaggle_protocol::model::collection::Collection;

@@ -1,6 +1,7 @@
 //! Authentication: which account a key acts for, and how keys are added and revoked.
 
 pub(crate) mod collections;
+pub(crate) mod sign_up_defences;
 
 pub(crate) mod browsers;
 pub(crate) mod devices;

@@ -9,10 +9,12 @@
 
 pub(crate) mod collections;
 mod ended;
+pub mod expiry;
 mod lost_nodes;
 mod plan;
 mod purge;
 pub(crate) mod removed;
+pub(crate) mod revealed_posts;
 mod streamed;
 
 #[cfg(test)]

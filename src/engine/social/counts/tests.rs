@@ -1,6 +1,6 @@
 //! Counts and lists beyond the sizes at which a scan would stop.
 
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::scale::{OPERATOR, Site, mark, name, poll, quote, relate, text, user, with_poll};
 use crate::social::counts::Counter;

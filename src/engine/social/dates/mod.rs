@@ -1,7 +1,7 @@
 //! Keeps dates right after a clock was ahead. [`Calendar`] has the arithmetic.
 //!
 //! Corrections are ordinary records, so hosts with the same entries show the same dates. No merge depends on them. The
-//! primary asks for one only while most hosts agree on the time (see `core::clocks::clock_correction`).
+//! primary asks for one only while most hosts agree on the time (see `mesh::clocks::clock_correction`).
 
 mod annotate;
 pub(crate) mod collections;

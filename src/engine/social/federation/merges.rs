@@ -22,9 +22,10 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use super::corrections::{Written, defer, take_deferred, write};
-use super::present::History;
-use super::{is_at_gaggle, outbox, settle};
+use super::outgoing::corrections::{Written, defer, take_deferred, write};
+use super::outgoing::outbox;
+use super::outgoing::present::History;
+use super::{is_at_gaggle, settle};
 use crate::replica::commit::Commit;
 use crate::replica::entry::EntryError;
 use crate::replica::fork::Conflict;

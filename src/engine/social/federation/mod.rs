@@ -4,9 +4,9 @@
 //! |---|---|
 //! | `commands::inbox` | turns a received activity into ordinary operations |
 //! | `posts::federated` | decides whether a post leaves the site |
-//! | [`outbox`] | adds an activity to the transaction of each write that other servers must learn of |
-//! | [`present`] | compares a queued activity with the present state |
-//! | [`reach`] | decides which servers get an activity |
+//! | [`outbox`](outgoing::outbox) | adds an activity to the transaction of each write that other servers must learn of |
+//! | [`present`](outgoing::present) | compares a queued activity with the present state |
+//! | [`reach`](outgoing::reach) | decides which servers get an activity |
 //! | `forwarding` | decides whose followers get a remote author's reply, edit or delete from this site |
 //! | `moves` | carries users' choices about an account over to its successor |
 //! | [`restoration`] | restores a deleted remote account that its server serves again |
@@ -25,19 +25,14 @@
 pub(crate) mod accounts;
 pub(crate) mod arrivals;
 pub(crate) mod collections;
-pub(crate) mod corrections;
 pub(crate) mod expiry;
-mod forwarding;
 mod history;
 pub(crate) mod merges;
 pub(crate) mod missing;
 mod moves;
 pub(crate) mod orphans;
-pub(crate) mod outbox;
-pub(crate) mod present;
-pub(crate) mod reach;
+pub(crate) mod outgoing;
 pub(crate) mod reads;
-pub(crate) mod rejections;
 pub(crate) mod restoration;
 pub(crate) mod settle;
 pub(crate) mod size;

@@ -1,7 +1,8 @@
 //! The reads with which gateways send, verify and serve ActivityPub documents.
 
-use super::forwarding;
-use super::{missing, moves, present, reach, rejections};
+use super::outgoing::forwarding;
+use super::outgoing::{present, reach, rejections};
+use super::{missing, moves};
 use crate::replica::meta;
 use crate::replica::rows::{self, Walk};
 use crate::social::accounts::profile;

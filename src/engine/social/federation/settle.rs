@@ -22,14 +22,14 @@ mod tests;
 use std::collections::BTreeSet;
 
 use super::arrivals::{Arrivals, is_marker};
-use super::{corrections, outbox, reach};
+use super::outgoing::{corrections, outbox, reach};
 use crate::replica::commit::Commit;
 use crate::replica::entry::EntryError;
 use crate::replica::fork::Conflict;
 use crate::replica::keys::Timestamp;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
-use crate::social::polls;
+use crate::social::posts::polls;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};

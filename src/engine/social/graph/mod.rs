@@ -10,9 +10,10 @@ mod tests;
 
 use crate::social::blocks;
 use crate::social::context::{Context, Intent, bad_request};
+use crate::social::moderation;
+use crate::social::records::repeated_writes;
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
-use crate::social::{moderation, repeats};
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
@@ -127,7 +128,8 @@ pub(crate) fn admit_removal(cx: Context<'_>, name: &str) -> Result<Record, Refus
     let follower = names::resolve(cx.rows, name)?;
     let follows = cx.view().is_on(follower, Collection::Follow, &record.key);
     if !follows
-        && (follower == cx.user || !(repeats::is_stored(cx, follower, &record) || may_answer_unknown_request(cx)))
+        && (follower == cx.user
+            || !(repeated_writes::is_stored(cx, follower, &record) || may_answer_unknown_request(cx)))
     {
         return Err(Refusal::new(ErrorCode::NotJoined, format!("{name} neither follows you nor has requested to")));
     }

@@ -5,7 +5,7 @@
 //!
 //! So each write of the toggle is a [`Step`], compaction keeps them all, and [`History::causes`] replays them by timestamp.
 //! It depends on nothing else, so hosts with the same writes agree. Reads use only the toggle, which
-//! [`settle`](crate::social::sanctions::settle) keeps equal to the result. A model test checks that.
+//! [`settle`](crate::social::admin::sanctions::settle) keeps equal to the result. A model test checks that.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,13 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
 
 pub(crate) mod appeals;
+pub(crate) mod bulk;
 pub(crate) mod causes;
+pub mod evidence;
 pub(crate) mod lock;
+pub(crate) mod newcomers;
+pub(crate) mod roles;
+pub(crate) mod waves;
 
 #[cfg(test)]
 mod tests;

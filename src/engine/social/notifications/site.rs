@@ -6,12 +6,12 @@
 use crate::replica::keys::Timestamp;
 use crate::replica::rows;
 use crate::social::context::Context;
+use crate::social::moderation::waves::stored;
+use crate::social::moderation::{self, roles};
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::Viewer;
-use crate::social::waves::stored;
-use crate::social::{moderation, roles};
 use gaggle_base::id::UserId;
 use gaggle_base::{build, capability};
 use gaggle_protocol::model::collection::Collection;

@@ -8,9 +8,15 @@ pub(crate) mod exclusion_tree;
 pub(crate) mod federated;
 pub(crate) mod history;
 pub(crate) mod links;
+pub(crate) mod marks;
+pub(crate) mod polls;
 pub(crate) mod publish;
+pub(crate) mod quotes;
 pub(crate) mod revise;
+pub(crate) mod scheduled;
 pub(crate) mod thread;
+pub mod uploads;
+pub(crate) mod withdrawal;
 
 #[cfg(test)]
 #[path = "long/tests.rs"]

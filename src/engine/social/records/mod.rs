@@ -3,3 +3,4 @@
 pub(crate) mod checks;
 pub mod cluster;
 pub mod list;
+pub(crate) mod repeated_writes;

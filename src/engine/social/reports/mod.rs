@@ -1,7 +1,7 @@
 //! Reports and the audit log. A report opens its posts to moderators, so the reporter must be able to read them.
 
 use crate::social::declaration::prelude::*;
-use crate::social::evidence;
+use crate::social::moderation::evidence;
 use crate::social::records::checks::limit_acts;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;

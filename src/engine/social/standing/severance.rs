@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use crate::social::context::Context;
 use crate::social::counts::Counter;
+use crate::social::moderation;
 use crate::social::moderation::causes::History;
+use crate::social::personal::domain_blocks;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
-use crate::social::{domain_blocks, moderation};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::Page;

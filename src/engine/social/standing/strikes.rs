@@ -11,12 +11,13 @@ use std::cmp::Reverse;
 
 use crate::replica::meta;
 use crate::social::context::{Context, bad_request};
+use crate::social::dates;
 use crate::social::moderation::appeals::{self, stored};
 use crate::social::moderation::causes::{self, History, Write};
+use crate::social::moderation::{self, bulk};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};
-use crate::social::{bulk, dates, moderation};
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{RequestId, UserId};

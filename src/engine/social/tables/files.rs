@@ -1,7 +1,7 @@
 //! The index of references to files: one row for each post or record write that names an upload's files.
 //!
 //! The rows depend only on the payload of their effect, so they do not depend on the order of entries. A post's rows go
-//! with the post. A record's rows stay after it is overwritten: `social::uploads` decides which references still count.
+//! with the post. A record's rows stay after it is overwritten: `social::posts::uploads` decides which references still count.
 
 use serde::{Deserialize, Serialize};
 

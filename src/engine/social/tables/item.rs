@@ -1,7 +1,7 @@
 //! Items: the references to posts and records that timelines and other lists consist of.
 
+use crate::replica::caching::memo::Cached;
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::Cached;
 use crate::replica::payload::{Carriers, Cause, Effect, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table};

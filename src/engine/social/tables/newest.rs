@@ -2,8 +2,8 @@
 
 use std::cell::LazyCell;
 
+use crate::replica::caching::memo::Cached;
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::Cached;
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::tables::derived::{Derived, shortcuts};
 use crate::social::tables::records::{self, RecordRow};

@@ -6,8 +6,8 @@
 use std::cell::Cell;
 use std::fmt::Debug;
 
+use crate::replica::caching::memo::{Cached, Key, Memo};
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::{Cached, Key, Memo};
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};

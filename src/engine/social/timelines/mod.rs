@@ -7,7 +7,10 @@
 mod arrivals;
 mod home;
 mod page;
+pub(crate) mod repair_notices;
 mod sources;
+pub mod streams;
+pub(crate) mod trends;
 
 pub(crate) use page::{Capacity, first_that_fit, item_bytes, newest_of};
 

@@ -1,7 +1,7 @@
 //! What an item of an inbox stands for. That takes several lookups and is the same for every viewer, so it is cached.
 
+use crate::replica::caching::memo::Cached;
 use crate::replica::keys::{self, Timestamp};
-use crate::replica::memo::Cached;
 use crate::replica::rows::{self, Table};
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index, parse_post};

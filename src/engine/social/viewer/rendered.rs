@@ -1,7 +1,7 @@
 //! A post between its rendering, which all readers share, and the check of one viewer.
 
+use crate::replica::caching::memo::Cached;
 use crate::replica::keys::Timestamp;
-use crate::replica::memo::Cached;
 use gaggle_base::id::Seq;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::{PostId, Restriction};

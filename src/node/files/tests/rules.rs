@@ -11,7 +11,7 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::service::admission::Source;
 use gaggle_engine::service::commit::Write;
 use gaggle_engine::service::trim::RetentionLimits;
-use gaggle_engine::social::uploads::{self, Needed};
+use gaggle_engine::social::posts::uploads::{self, Needed};
 use gaggle_protocol::model::media::files::FileHash;
 use gaggle_protocol::model::requests::operation::Operation;
 

@@ -17,7 +17,7 @@ use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::service::commit::{self, Write};
 use gaggle_engine::service::trim::RetentionLimits;
-use gaggle_engine::social::uploads;
+use gaggle_engine::social::posts::uploads;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::Value;

@@ -15,8 +15,8 @@ use gaggle_engine::service::admission::{AdmissionRules, OperationRequest, Source
 use gaggle_engine::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
 use gaggle_engine::service::log::read_log;
 use gaggle_engine::service::tables::Tables;
+use gaggle_engine::social::posts::uploads;
 use gaggle_engine::social::tables::records;
-use gaggle_engine::social::uploads;
 use gaggle_engine::wire::files::{Consent, Proposal};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::attachment::Attachment;

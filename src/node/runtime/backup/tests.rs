@@ -5,7 +5,7 @@ use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 
 use super::*;
-use crate::runtime::pids;
+use crate::runtime::system::pids;
 use crate::store::Store;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::Topology;

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use super::{Driver, Event};
 use gaggle_base::id::{ClientId, FeedId};
-use gaggle_engine::core::io::{Input, Rank};
-use gaggle_engine::core::share::Share;
+use gaggle_engine::mesh::io::{Input, Rank};
+use gaggle_engine::mesh::share::Share;
 use gaggle_engine::service::device;
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::wire::client::RequestBody::{Ask, Execute, Perform, Query, Write};

@@ -6,7 +6,7 @@
 
 use super::{Driver, Length};
 use gaggle_base::id::{Origin, Seq, VersionVector};
-use gaggle_engine::core::io::{Input, ReadId};
+use gaggle_engine::mesh::io::{Input, ReadId};
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::{commit, log, snapshot};
 

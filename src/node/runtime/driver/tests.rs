@@ -10,7 +10,7 @@ use super::*;
 use crate::store::{MemoryStore, StoreError};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
-use gaggle_engine::core::testing::{config, origin};
+use gaggle_engine::mesh::testing::{config, origin};
 use gaggle_engine::service::admission::{WriteOp, WriteRequest};
 use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
 use gaggle_engine::service::query::{Query, Question};

@@ -1,4 +1,4 @@
-//! Replaces a store that began empty by a clone of another host's. [`gaggle_engine::core::cloning`] decides.
+//! Replaces a store that began empty by a clone of another host's. [`gaggle_engine::mesh::cloning`] decides.
 //!
 //! The store's writer downloads the clone into `cloning/`, verifies it and exchanges the two. Every process then restarts in
 //! place. A note beside the store counts the attempts, so that even one that kills the process ends in a snapshot.
@@ -18,9 +18,9 @@ use crate::files::disk;
 use crate::runtime::event::Event;
 use crate::store::{DONORS, Draft, LmdbStore};
 use gaggle_base::id::HostId;
-use gaggle_engine::core::cloning::{self, Prospect};
-use gaggle_engine::core::damage::Upkeep;
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::cloning::{self, Prospect};
+use gaggle_engine::mesh::damage::Upkeep;
+use gaggle_engine::mesh::io::Input;
 use gaggle_engine::wire::events::{self, EventKind};
 use gaggle_engine::wire::health::Alarm;
 use gaggle_net::LocalStatus;

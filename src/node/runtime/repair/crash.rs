@@ -4,8 +4,8 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::runtime::exec::{own_command, replace_with};
 use crate::runtime::place::HostPlace;
+use crate::runtime::system::exec::{own_command, replace_with};
 use crate::store::{Damage, DataFolder, StoreId, on_crash};
 
 /// The store that this process has opened last. A crash in it says nothing about a store that has replaced it since.

@@ -10,7 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::store::{DataFolder, carve_requests};
 use gaggle_base::id::{Origin, Seq, VersionVector};
-use gaggle_engine::core::io::{Input, ReadId};
+use gaggle_engine::mesh::io::{Input, ReadId};
 use gaggle_engine::service::commit;
 use gaggle_engine::service::rows::Rows;
 use gaggle_engine::service::salvage::{Carved, Wanted};

@@ -1,4 +1,4 @@
-//! Finds damage in the host's store, and replaces the store from its peers. [`gaggle_engine::core::damage`] decides.
+//! Finds damage in the host's store, and replaces the store from its peers. [`gaggle_engine::mesh::damage`] decides.
 //!
 //! | module | job |
 //! |---|---|
@@ -11,7 +11,7 @@
 //! | [`isolation`] | hands over the writes of a machine that no host connects to |
 //! | [`watchdog`] | frees the store from a stopped process that blocks its readers |
 //!
-//! `tests/it/damage.rs` damages the files of real processes.
+//! `tests/it/faults/damage.rs` damages the files of real processes.
 
 pub(super) mod cloning;
 pub(super) mod crash;

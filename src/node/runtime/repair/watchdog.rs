@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::runtime::pids::{PidFile, ProcessHandle, ProcessState, read_pid_file};
+use crate::runtime::system::pids::{PidFile, ProcessHandle, ProcessState, read_pid_file};
 use crate::store::LmdbStore;
 
 /// The pause between two checks. Reads count as blocked if none has begun in a whole pause.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::runtime::clock::Clock;
+use crate::runtime::system::clock::Clock;
 use gaggle_base::id::ProcessId;
 use gaggle_base::topology::{HostSpec, Role, Topology};
 use gaggle_engine::wire::health::{ProcessReport, RESTART_GAUGE};
@@ -138,7 +138,7 @@ async fn is_serving(me: ProcessId) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_engine::core::testing::TWO_HOSTS;
+    use gaggle_engine::mesh::testing::TWO_HOSTS;
     use gaggle_engine::wire::health::Gauge;
 
     #[test]

@@ -1,10 +1,10 @@
 //! Which changes restart a process, which are rejected, and which wait for confirmation.
 
 use super::*;
-use crate::runtime::pids::OsProcess;
+use crate::runtime::system::pids::OsProcess;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::shared::Change as Command;
-use gaggle_engine::core::testing::TWO_HOSTS;
+use gaggle_engine::mesh::testing::TWO_HOSTS;
 
 #[tokio::test]
 async fn a_program_that_cannot_start_is_refused() {

@@ -19,8 +19,8 @@ use tokio::time::Instant;
 
 use super::control::{ChildEvent, Restarts, SignalRequest, UpOptions};
 use super::messages::{ChildMessage, PARENT};
-use crate::runtime::clock::Clock;
-use crate::runtime::pids::{OsProcess, ProcessHandle};
+use crate::runtime::system::clock::Clock;
+use crate::runtime::system::pids::{OsProcess, ProcessHandle};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::topology;

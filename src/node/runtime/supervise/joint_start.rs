@@ -12,7 +12,7 @@ use tokio::net::unix::pipe::Receiver;
 use super::messages::PARENT;
 use crate::runtime::event::Event;
 use crate::runtime::tasks::Tasks;
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 
 /// Reports a joint start to the node, and later the end of its pipe.
 pub(in crate::runtime) fn follow(Tasks { first, events, tracker, cancel, .. }: &mut Tasks) {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::*;
-use gaggle_engine::core::testing::{TWO_HOSTS, pair};
+use gaggle_engine::mesh::testing::{TWO_HOSTS, pair};
 
 /// Supervises W1 and W2. Each runs `script`, and then loops until it gets SIGTERM.
 fn start(folder: &Path, script: &str) -> (Supervisor, mpsc::Receiver<ChildEvent>) {

@@ -21,7 +21,7 @@ use super::trap::InStore;
 use crate::store::damage::{DataFolder, SUBFOLDER};
 use crate::store::interface::{OpenError, Store, disk_bytes};
 use gaggle_base::{capability, limits};
-use gaggle_engine::core::cloning;
+use gaggle_engine::mesh::cloning;
 use gaggle_engine::replica::meta;
 use gaggle_engine::service::commit::{self, StoreState};
 use gaggle_engine::wire::VERSION;

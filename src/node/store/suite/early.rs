@@ -1,4 +1,4 @@
-//! The migration of stores that commit 262ff237 wrote. `tests/it/released.rs` does the same with running clusters.
+//! The migration of stores that commit 262ff237 wrote. `tests/it/data/released.rs` does the same with running clusters.
 //!
 //! The fixtures are that commit's own: one store, the same store after retention has removed posts, and the same store
 //! after a new incarnation. Their comments say what its users saw.

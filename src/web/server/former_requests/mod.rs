@@ -14,7 +14,7 @@ use self::paths::Target;
 use super::former::{Finished, State};
 use crate::error::{ApiError, ApiResult};
 use crate::params::{Input, Translation};
-use crate::server::rate_limits::{Principal, address};
+use crate::server::quotas::rate_limits::{Principal, address};
 use crate::server::state::Gateway;
 use gaggle_client::v2::former::split_at_actor;
 use gaggle_federation::is_activity_type;

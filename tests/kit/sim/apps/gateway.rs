@@ -20,7 +20,7 @@ use gaggle_client::v2::{
     QueryResponse, Scope, Value, Visibility,
 };
 use gaggle_client::{Attempts, Timing};
-use gaggle_engine::core::io::{Input, Rank};
+use gaggle_engine::mesh::io::{Input, Rank};
 use gaggle_engine::service::commit::{Write, WriteId};
 use gaggle_engine::wire::client::{ActTerms, Attempt, Command, Request, RequestBody, Response, ServerFrame};
 use gaggle_engine::wire::heartbeat::Duty;

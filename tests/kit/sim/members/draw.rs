@@ -9,7 +9,7 @@ use gaggle_client::v2::{
     Collection, ConversationId, NewPost, Operation, PostId, PostsQuery, Query, ReadOnes, Related, StreamKind, Timeline,
     Value, Visibility,
 };
-use gaggle_engine::core::io::Input;
+use gaggle_engine::mesh::io::Input;
 use gaggle_engine::service::admission::WriteOp;
 use gaggle_engine::service::post::Post;
 use gaggle_engine::service::query::{self as v1, LiveList, PostList, Question};

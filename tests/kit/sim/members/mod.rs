@@ -13,7 +13,7 @@ use std::rc::Rc;
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId, UserId, VersionVector};
 use gaggle_client::v2::{PostId, PostsQuery, Query, Scope, StreamEvent, StreamKind, Timeline};
-use gaggle_engine::core::io::{Input, Output};
+use gaggle_engine::mesh::io::{Input, Output};
 use gaggle_engine::service::query::{LiveList, PostList, Question};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, Response, ServerFrame, Written};
 

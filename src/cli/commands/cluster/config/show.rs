@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::context::{Context, TopologyFile};
-use crate::escape::escape;
+use crate::display::escape::escape;
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::table::table_within;

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use crate::replica::cache::Cache;
+use crate::replica::caching::cache::Cache;
 use crate::replica::rows::Table;
 use crate::service::commit::{Write, WriteOutcome, forget_origin};
 use crate::service::testing::entries::{entries, recipes};

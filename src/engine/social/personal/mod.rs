@@ -1,0 +1,108 @@
+//! The queries of an account's lists, filters and other personal settings.
+
+pub(crate) mod auto_delete;
+pub(crate) mod conversations;
+pub(crate) mod domain_blocks;
+pub(crate) mod filters;
+pub(crate) mod lists;
+
+use crate::replica::meta;
+use crate::replica::requests::RequestRow;
+use crate::social::accounts::directory;
+use crate::social::auth::{devices, issuers};
+use crate::social::posts::deleted;
+use crate::social::tables::names;
+use crate::social::viewer::{Viewer, mutes};
+use crate::social::{accounts, dates, notifications};
+use gaggle_base::capability;
+use gaggle_base::error::Reason;
+use gaggle_base::error::Refusal;
+use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
+use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::text::TextLimit;
+use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
+use gaggle_protocol::unknown_variant;
+
+/// Evaluates a query, given the host's stable timestamp and the site's settings.
+pub(crate) fn read(
+    viewer: &Viewer<'_>,
+    query: &PersonalQuery,
+    stable: Hlc,
+    settings: gaggle_base::topology::EngineSettings,
+) -> Result<QueryResponse, Refusal> {
+    let view = viewer.view;
+    let preferences = &viewer.preferences;
+    // A revocation is known at any version.
+    let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
+    if needs_version_13 && meta::version(view.rows) < capability::ACTS {
+        return Err(Reason::OldCluster.into());
+    }
+    Ok(QueryResponse::Value(match query {
+        PersonalQuery::ListMembers(list) => {
+            let members = preferences.members(*list).into_iter();
+            Value::of(&members.map(|user| names::shown_or_id(view.rows, user)).collect::<Vec<_>>())
+        }
+        PersonalQuery::PostLimit => {
+            Value::of(&TextLimit::of_site(settings.post_chars).at_version(meta::version(view.rows)))
+        }
+        PersonalQuery::FollowedMatches(text) => return Ok(directory::search_followed(viewer, text)),
+        PersonalQuery::ListsWith(account) => {
+            let lists = preferences.lists().into_iter().map(|(id, _)| id);
+            Value::of(&lists.filter(|id| preferences.is_member(*id, *account)).collect::<Vec<_>>())
+        }
+        PersonalQuery::AccountOptions(accounts) => {
+            let accounts = accounts.iter().take(limits::ANSWER_PEOPLE_MAX);
+            Value::of(&accounts.map(|account| account_options(viewer, *account)).collect::<Vec<_>>())
+        }
+        PersonalQuery::Ancestors(post) => {
+            viewer.check_readable(post)?;
+            Value::of(&viewer.with_ancestors(post).collect::<Vec<_>>())
+        }
+        PersonalQuery::FeaturedTags(name) => {
+            let keys = view.keys_on(accounts::resolve(view, name)?, Collection::FeaturedTag).into_iter();
+            let tags = keys.filter_map(|(key, _)| if let RecordKey::Tag(tag) = key { Some(tag) } else { None });
+            Value::of(&tags.map(String::from).collect::<Vec<_>>())
+        }
+        PersonalQuery::Inviter => {
+            Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
+        }
+        PersonalQuery::Inbox(_) => Value::of(&notifications::late::Inbox::new(viewer).state(stable)),
+        PersonalQuery::InboxPage(before, limit) => {
+            return Ok(notifications::read_for_app(viewer, *before, *limit, stable));
+        }
+        PersonalQuery::HasRequest(id) => Value::of(&stored_at(viewer, id).is_some()),
+        PersonalQuery::RequestDate(id) => Value::of(&stored_at(viewer, id).map(|at| dates::of(view.rows, at))),
+        PersonalQuery::DeletedBy(id) => {
+            let posts = Vec::from_iter(deleted::by_request(viewer, id));
+            return Ok(QueryResponse::new_posts(posts, false, view.upto.clone()));
+        }
+        PersonalQuery::IsRevoked(device) => Value::of(&devices::is_revoked(view.rows, *device)),
+        PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
+        _ => unknown_variant(),
+    }))
+}
+
+fn account_options(viewer: &Viewer<'_>, account: UserId) -> AccountOptions {
+    let value = |collection| viewer.view.value(viewer.user, collection, &RecordKey::Account(account));
+    let blocks_domain = |key: &RecordKey| viewer.view.value(viewer.user, Collection::DomainBlock, key) != Value::Off;
+    AccountOptions {
+        domain_blocked: domain_blocks::key_for(viewer.view.rows, account).filter(blocks_domain).map(|_| true),
+        follow: value(Collection::FollowOptions).get().unwrap_or_default(),
+        notifies: value(Collection::NotifyOfPosts) == Value::On,
+        mute: mutes::options(viewer.view, viewer.user, account),
+        note: value(Collection::AccountNote).get().unwrap_or_default(),
+        featured: value(Collection::FeaturedAccount) == Value::On,
+    }
+}
+
+/// The timestamp of a request of the viewer or the operators.
+fn stored_at(Viewer { view, user, .. }: &Viewer<'_>, id: &RequestId) -> Option<Hlc> {
+    let find = |owner| RequestRow::<Payload>::get(view.rows, owner, id)?.first_in(view.upto);
+    [*user, operator_id()].into_iter().find_map(find).map(|at| at.hlc)
+}
