@@ -453,6 +453,14 @@ fn the_source_is_tidy() {
 }
 
 #[test]
+fn no_folder_of_rust_has_over_30_entries() {
+    let sources = ["src", "tests"].into_iter().flat_map(|folder| files(&root(), folder, ".rs"));
+    let folders = std::collections::BTreeSet::from_iter(sources.map(|path| root().join(path).with_file_name("")));
+    let large = Vec::from_iter(folders.iter().filter(|folder| std::fs::read_dir(folder).unwrap().count() > 30));
+    assert!(large.is_empty(), "group the modules of these folders by subject: {large:?}");
+}
+
+#[test]
 fn the_pages_name_only_what_exists() {
     let mut pages = files(&root(), "docs", ".md");
     pages.extend(std::fs::read_dir(root()).unwrap().flatten().filter_map(|entry| {

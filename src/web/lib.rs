@@ -7,26 +7,22 @@
 //! The gateway does not decide who may read a post. It sends every read to the cluster as the calling user, or as an
 //! unregistered key for an anonymous client; its caches decide no access, and it shares no stream between callers.
 //!
-//! This crate is internal. Programs use it through `gaggle`. The handlers of the client API are in `gaggle-web-api`.
+//! This crate is internal. The handlers of the client API are in `gaggle-web-api`.
 //!
 //! Each module imports only from those below it:
 //!
 //! | module | job |
 //! |---|---|
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
-//! | `dns`, `floating` | the DNS server; moving the floating address, and resetting the connections that it leaves |
 //! | `jobs` | runs background jobs |
-//! | `alerts` | turns lasting alarms into messages for admins |
-//! | `acme`, `readiness` | automatic certificates; whether the gateway really serves |
-//! | `reachability` | checks other hosts' ports, and who holds the floating address |
 //! | `media` | uploads, and the cache of other servers' files |
 //! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
+//! | `hosting` | certificates, DNS, the floating address, readiness, outside services and alerts |
 //! | `worker` | runs periodic work, and reports its failures |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
 //! | `locale` | translates errors, pages and e-mails |
-//! | `links` | which hosts reach each other, for the status |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
 //! | `former` | the ids and URIs that accounts keep from a server that the site has taken over |

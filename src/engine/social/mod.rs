@@ -5,7 +5,7 @@
 //! | data | [`gaggle_protocol::model`] | entries, requests and responses |
 //! | storage | [`tables`] | rows and indexes; implements the engine's payload trait |
 //! | access | [`moderation`], [`viewer`] | the only way from a stored post to a response |
-//! | features | one folder each | the [`declaration`] of its collections, its rules and its queries |
+//! | features | one module each, in the folder of its subject | the [`declaration`] of its collections, its rules and its queries |
 //!
 //! A module's tests are in its `tests.rs`, and use the fixtures in `service/testing`. Tests that span features are in
 //! `service/tests`.

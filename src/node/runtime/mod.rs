@@ -1,11 +1,12 @@
-//! Runs one process: it connects the pure core to the store, the network and the operating system. It also supervises
+//! Runs one process: it connects the pure engine to the store, the network and the operating system. It also supervises
 //! child processes.
 //!
 //! A process has a single async thread, because ten processes may share a machine with few cores. One further thread
 //! writes to the store, and a few [read](reads::reader) for users. The async tasks are:
 //!
 //! - the [`driver`], which owns the node and performs its outputs in order;
-//! - one for each outgoing connection to a peer ([`links`](network::links)), and one for each incoming connection ([`inbound`](network::inbound));
+//! - one for each outgoing connection to a peer ([`network::links`]), and one for each incoming connection
+//!   ([`network::inbound`]);
 //! - one for each client and each live stream ([`clients`](network::clients));
 //! - one that watches the host's other processes ([`siblings`]), one for signals, and one that restarts this process
 //!   ([`restart`]);

@@ -11,7 +11,7 @@
 //! | [`links`] | verifies the links in profiles |
 //! | [`relays`](incoming::relays) | subscribes to relays, and stores what they pass on |
 //! | [`inbox`](incoming::inbox), [`activities`](incoming::activities) | verify an activity, and apply it |
-//! | [`forwarded`](incoming::third_party), [`reports`](incoming::reports) | an activity that another account passes on; a `Flag` |
+//! | [`third_party`](incoming::third_party), [`reports`](incoming::reports) | an activity that another account passes on; a `Flag` |
 //! | [`forwarding`] | passes a remote author's signed activity on to the followers of local accounts |
 //! | [`unknown`](incoming::unknown) | an activity about something that only another host may know |
 //! | [`deferred`](incoming::deferred), [`replay`](incoming::replay) | store such an activity, and apply it later |

@@ -1,4 +1,6 @@
-//! Reads for administration. Only operators and gateways may send them, and a gateway only for itself or for staff.
+//! Administration: sanctions, announcements, the site's icon and emoji, and reads.
+//!
+//! Only operators and gateways may send those reads, and a gateway only for itself or for staff.
 
 mod accounts;
 pub(crate) mod announcements;

@@ -1,4 +1,6 @@
 //! Suspended and silenced accounts, and removed posts. All take effect as soon as a host has them, as deletes do.
+//!
+//! Its modules have what staff work with: roles, evidence, appeals, bulk actions and spam waves.
 
 pub(crate) mod appeals;
 pub(crate) mod bulk;

@@ -1,4 +1,4 @@
-//! The queries of an account's lists, filters and other personal settings.
+//! An account's lists, filters, conversations and other personal settings, and their queries.
 
 pub(crate) mod auto_delete;
 pub(crate) mod conversations;

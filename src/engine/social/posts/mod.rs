@@ -1,4 +1,6 @@
 //! Posts: publishing, editing and deleting them, and reading their threads and versions.
+//!
+//! What belongs to a post is here too: uploads, polls, quotes, likes and boosts, and scheduling.
 
 mod audience;
 pub(crate) mod backdate;
