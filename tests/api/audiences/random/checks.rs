@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 
-use super::model::{Level, Name, REMOTE, VISITOR};
+use super::model::{Level, Name, Post, REMOTE, VISITOR};
 use super::routes::{Account, Item, Things};
 use super::{AUTHORS, CLOCK, HEIR, MEMBERS, World};
 use crate::site::Site;
@@ -41,8 +41,12 @@ impl World {
             |word: &String| self.words.iter().any(|(same, post)| same == word && self.model.may_read(reader, *post));
         let words = self.words.iter().map(|(word, _)| word).filter(|word| !is_known(word)).cloned();
 
-        // A link names its post, and a reply still names a parent that was deleted.
-        let is_unnamed = |post: &usize| !self.linked.contains(post) && !self.model.posts[*post].is_deleted;
+        // A link names its post. A reply still names a parent that was deleted, or that only a block hides.
+        let is_unnamed = |post: &usize| {
+            let Post { author, level, is_deleted, .. } = self.model.posts[*post];
+            let is_blocked = level < Level::Private && self.model.blocks.contains(&(author, reader));
+            !self.linked.contains(post) && !is_deleted && !is_blocked
+        };
         let hidden = (0..self.statuses.len()).filter(|post| !self.model.may_read(reader, *post)).filter(is_unnamed);
         let ids = hidden.flat_map(|post| [text(&self.statuses[post]["id"]), slug(&self.statuses[post])]);
 
@@ -171,6 +175,10 @@ impl World {
             let output = read_until(self.sockets.get_mut(reader).unwrap(), &word);
             let mut secrets = self.secrets(reader);
             secrets.retain(|secret| !self.known.contains(&(reader, secret.clone())));
+            // The id of an undone boost also goes to those whom the post's author blocks, as they may have seen it before.
+            let is_blocked =
+                |(_, post): &(Name, usize)| self.model.blocks.contains(&(self.model.posts[*post].author, reader));
+            secrets.retain(|secret| !self.boosts.get(secret).is_some_and(is_blocked));
             self.require_none(&secrets, &output, || format!("a stream of {reader}"));
         }
         for (reader, server) in REMOTE.into_iter().zip(&self.servers) {
