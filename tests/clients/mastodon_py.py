@@ -16,7 +16,7 @@ def register(server, name):
     person = Mastodon(client_id, client_secret, api_base_url=server)
     person.create_account(name, PASSWORD, f"{name}@example.com", agreement=True)
     person = Mastodon(client_id, client_secret, api_base_url=server)
-    person.log_in(f"{name}@example.com", PASSWORD)
+    person.log_in(name, PASSWORD)
     assert person.me().username == name
     return person
 

@@ -15,7 +15,7 @@ SCOPES = ["read", "write", "admin:read", "admin:write"]
 def log_in(server: str, name: str) -> Mastodon:
     app = Mastodon.create_app("moderation", scopes=SCOPES, api_base_url=server)
     user = Mastodon(*app, api_base_url=server)
-    user.log_in(f"{name}@example.com", PASSWORD, scopes=SCOPES)
+    user.log_in(name, PASSWORD, scopes=SCOPES)
     return user
 
 

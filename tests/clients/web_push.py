@@ -43,7 +43,7 @@ def register(name):
     app = Mastodon(client_id, client_secret, api_base_url=server)
     app.create_account(name, PASSWORD, f"{name}@example.com", agreement=True)
     user = Mastodon(client_id, client_secret, api_base_url=server)
-    user.log_in(f"{name}@example.com", PASSWORD)
+    user.log_in(name, PASSWORD)
     return user
 
 
