@@ -276,9 +276,10 @@ mod tests {
             let link = Part::Link("https://x.example/~a_b");
             assert_eq!(named, [Part::Mention("@bob_lee"), Part::Mention("@cat_s"), Part::Hashtag("#grey_heron"), link]);
         });
-        for before in ["<rant>\n", "<!-- ", "</p> ", "a <b title='", "[1]: "] {
+        for before in ["<rant>\n", "<!-- ", "</p> ", "a <b title='", "[1]: ", "[1]: https://x.example/ '"] {
             for name in ["`@eve`", r"\@eve"] {
                 assert_eq!(with(&format!("{before}{name}'>"), |written| written.mentions().count()), 0, "{before}");
+                assert_eq!(with(&format!("{before}{name}'"), |written| written.mentions().count()), 0, "{before}");
             }
         }
     }

@@ -111,10 +111,11 @@ impl<'a> Reader<'a> {
         token::push(&mut self.tokens, Token::Verbatim(printable(text)));
     }
 
+    /// Adds text that the parser has not read. An `@` there may be in code, so it mentions nobody.
     fn lines(&mut self, text: &str) {
         for (number, line) in text.split('\n').enumerate() {
             self.tokens.extend((number > 0).then_some(Token::LineBreak));
-            self.words(line);
+            if line.contains('@') { self.verbatim(line) } else { self.words(line) }
         }
     }
 
@@ -133,6 +134,11 @@ impl<'a> Reader<'a> {
             Tag::Link { link_type: LinkType::Email, dest_url, .. } => self.open_link(&format!("mailto:{dest_url}"), ""),
             Tag::Link { link_type: LinkType::Inline, dest_url, title, .. }
             | Tag::Image { link_type: LinkType::Inline, dest_url, title, .. } => self.open_link(dest_url, title),
+            // Its text is its target already.
+            Tag::Link { link_type: LinkType::Autolink, dest_url, .. } => {
+                let link = self.open_link(dest_url, "");
+                if matches!(link, Open::Target(_)) { Open::Ignored } else { link }
+            }
             Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. } => self.open_link(dest_url, ""),
             Tag::CodeBlock(kind) => self.open_code(kind),
             Tag::Paragraph | Tag::HtmlBlock => self.open_block(Element::Paragraph),

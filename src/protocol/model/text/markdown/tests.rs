@@ -34,6 +34,7 @@ fn what_people_write_in_posts_is_read_as_they_mean_it() {
         ("1. Mai\n2. Mai\n1. Juni", "ol1{item{Mai}item{Mai}}ol1{item{Juni}}"),
         ("[Ann]: hello\n[Ann]: how are you", "p{[Ann]: hello\n[Ann]: how are you}"),
         ("<p> is `a` [tag](https://x.test/) \\<b>", "p{<p> is code{a} https://x.test/{tag} <b>}"),
+        ("<ftp://x.test/a>", "p{ftp://x.test/a}"),
         ("[a](http://[::1]:81/)", "p{http://[::1]:81/{a}}"),
         ("~~~ Good news ~~~\nWe open on *Monday*", "p{~~~ Good news ~~~}p{We open on emphasis{Monday}}"),
         ("~~~rust\na\n~~~\n```not a language\nb", "codeblock{a}codeblock{not a language\nb}"),
