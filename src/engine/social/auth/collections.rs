@@ -20,7 +20,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::DeviceName, Id, Text(100), Owner(ANY), Local, WithOwner).verb("name", "named"),
     declare(Collection::Password, Own, Text(limits::BCRYPT_HASH_CHARS), Owner(ANY), Secret, WithOwner)
         .verb("set", "set")
-        .flags(&[PrecedesAccount, Credential])
+        .flags(&[PrecedesAccount, Credential, Restorable])
         .admission(admit_password),
     declare(Collection::Totp, Own, typed::<Totp>(), Owner(ANY), Secret, Until(invites::revoked_at))
         .verb("set", "set")
@@ -44,7 +44,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .flags(&[ForModerators]),
     declare(Collection::SignUpApproval, Own, Toggle, Operators, Local, WithSite)
         .verb("require approval by", "required approval by"),
-    declare(Collection::SignUp, Id, typed::<SignUp>(), Operators, Cluster, WithSite),
+    declare(Collection::SignUp, Id, typed::<SignUp>(), Operators, Cluster, WithSite).flags(&[Restorable]),
     declare(Collection::App, Own, Text(1_000), Owner(ANY), Local, Always("its owner is an app"))
         .verb("register", "registered")
         .flags(&[PrecedesAccount]),

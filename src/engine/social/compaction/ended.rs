@@ -41,6 +41,14 @@ pub(super) struct Clocks {
     pub(super) is_agreed: bool,
 }
 
+impl Clocks {
+    /// For what an undo can restore. It stays for a week, which one host's wrong clock must not shorten.
+    fn for_restorable(self) -> Wall {
+        let now = if self.is_agreed { self.now } else { self.measured };
+        Wall(now.0.saturating_sub(micros(limits::REQUEST_MEMORY.saturating_sub(limits::DELETED_TEXT_KEPT))))
+    }
+}
+
 fn is_due(ended: Wall, now: Wall) -> bool {
     ended.0.saturating_add(micros(limits::DELETED_TEXT_KEPT)) <= now.0
 }
@@ -168,7 +176,8 @@ fn remove_text(commit: &mut Commit<'_, Payload>, owner: UserId, prefix: &[u8], c
     }
 
     // The last write that is old enough has overwritten all before it.
-    let current = writes.iter().rposition(|(at, _)| is_due(dates::of(rows, at.hlc), clocks.now)).unwrap_or(0);
+    let now = if collection.has(Flag::Restorable) { clocks.for_restorable() } else { clocks.now };
+    let current = writes.iter().rposition(|(at, _)| is_due(dates::of(rows, at.hlc), now)).unwrap_or(0);
     let overwritten = Vec::from_iter(writes[..current].iter().filter(has_value).map(id));
     if overwritten.is_empty() {
         return 0;

@@ -11,6 +11,8 @@ use crate::social::tables::view::View;
 use gaggle_base::id::Language;
 use gaggle_protocol::model::users::personal::FollowOptions;
 
+const DECIDES_FOLLOWS: &str = "it decides whether the follow of another account is only a request";
+
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Follow, Account, Toggle, Owner(limits::FOLLOWS_MAX), Public, WithOwner)
         .verb("follow", "followed")
@@ -19,12 +21,12 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .repeats(follow_repeats)
         .topics(notify_followee)
         .counts(count_follow),
-    declare(Collection::Locked, Own, Toggle, Owner(ANY), Public, WithOwner)
+    declare(Collection::Locked, Own, Toggle, Owner(ANY), Public, Always(DECIDES_FOLLOWS))
         .verb("lock", "locked")
         .flags(&[KeepsHistory])
         .repeats(lock_repeats)
         .topics(list_lock),
-    declare(Collection::FollowApproval, Account, Toggle, Owner(ANY), Private, WithOwner)
+    declare(Collection::FollowApproval, Account, Toggle, Owner(ANY), Private, Always(DECIDES_FOLLOWS))
         .verb("approve", "approved")
         .admission(admit_approval)
         .repeats(approval_repeats),

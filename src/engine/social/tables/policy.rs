@@ -127,6 +127,8 @@ pub enum Flag {
     Credential,
     /// Its values have only ids, numbers and states. So its old ones leave the store only where that saves space.
     NoText,
+    /// The undo of a bulk action restores its overwritten value.
+    Restorable,
     /// An absent host may have a write that keeps its records from ending.
     AwaitsAllHosts,
     /// Compaction removes each of its writes after `TRANSIENT_LIFETIME`, even the last one.

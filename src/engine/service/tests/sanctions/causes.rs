@@ -73,7 +73,7 @@ fn the_writes_of_earlier_releases_keep_their_meaning() {
 #[test]
 fn a_rejection_of_sign_ups_can_be_undone_until_their_passwords_are_erased() {
     const APPLICANT: u8 = 9;
-    for (days, is_undone) in [(1, true), (10, false)] {
+    for (days, is_undone) in [(1, true), (6, true), (7, false), (10, false)] {
         let [mut host, _] = hosts();
         host.write(Write::RaiseVersion(gaggle_protocol::wire::VERSION));
         host.rules.source = Sender::Door;

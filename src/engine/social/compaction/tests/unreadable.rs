@@ -4,6 +4,7 @@ use super::purge::has_text_after;
 use super::*;
 use crate::replica::keys;
 use crate::replica::rows::Walk;
+use crate::social::tables::follows::Follows;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::federation::Received;
 use gaggle_protocol::model::job::{Job, Task};
@@ -218,4 +219,15 @@ fn an_open_report_keeps_all_of_a_long_remote_post() {
     run(&mut host, BOB, Operation::set(Collection::Report, RecordKey::Id(user(9)), Value::of(&report)));
     host.receive(EVE, Received::Delete(EVE.url("long")));
     assert!(has_text_after(&mut host, 30));
+}
+
+#[test]
+fn a_request_to_follow_a_deleted_account_does_not_become_a_follow() {
+    let [mut host, ..] = current();
+    run(&mut host, ANN, Operation::set_own(Collection::Locked, Value::On));
+    run(&mut host, BOB, Operation::follow("ann"));
+    run(&mut host, ANN, Operation::set_account(Collection::Suspend, "ann", Value::On));
+    purge_after(&mut host, 9);
+    let follows = Follows::new(View::of_all(&host.rows));
+    assert!(follows.requested_at(user(BOB), user(ANN)).is_some() && follows.since(user(BOB), user(ANN)).is_none());
 }
