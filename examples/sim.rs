@@ -315,11 +315,11 @@ fn show_apps(tally: AppTally, runs: u64) {
 
 /// Prints how many cases of each kind the checker for P12 has examined.
 fn show_privacy(tally: Tally, runs: u64) {
-    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands, .. } = tally;
+    let Tally { restricted, permitted, streamed, withheld, required, unjudged, commands, .. } = tally;
     if runs > 0 {
         println!(
             "P12: {restricted} restricted posts in {runs} seeds; permitted {permitted} times in responses ({required} \
-             required) and {streamed} in streams; withheld {withheld} times, and {withheld_from_v1} from version 1; \
+             required) and {streamed} in streams; withheld {withheld} times; \
              {unjudged} follows not judged; {commands} commands"
         );
     }

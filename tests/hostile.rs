@@ -6,6 +6,7 @@
 
 #![expect(clippy::unwrap_used, reason = "test code: these values are made here")]
 
+use gaggle_protocol::model::requests::query::PostsQuery;
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
 
@@ -18,15 +19,13 @@ use gaggle_base::time::{Hlc, Instant, Now, Wall};
 use gaggle_base::topology::Topology;
 use gaggle_engine::mesh::io::{Input, Output, Rank};
 use gaggle_engine::mesh::node::{Node, NodeConfig};
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::service::commit::{EntryBatch, Write, WriteId, WriterMark};
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::log_digest::{self, Compared, LogDigest};
-use gaggle_engine::service::post::Post;
-use gaggle_engine::service::query::{LiveList, PostList, Question};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::snapshot::Part;
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::log_digest;
+use gaggle_engine::replica::log_digest::{Compared, LogDigest};
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service::{Write, WriteId};
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{ClientFrame, FeedFrame, Request, RequestBody, Response, ServerFrame};
 use gaggle_engine::wire::frame;
@@ -34,6 +33,11 @@ use gaggle_engine::wire::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostV
 use gaggle_engine::wire::peer::{PeerHello, PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_engine::wire::report::{Difference, HostHealth, HostReport};
 use gaggle_node::store::{MemoryStore, Store};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Query, StreamKind, Timeline};
+use gaggle_protocol::model::users::account::Register;
 use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -63,15 +67,26 @@ fn request(body: RequestBody) -> ClientFrame {
 fn entry(seq: u64, payload: Payload) -> Entry {
     let user = UserId::of(&key());
     let id = EntryId { origin: origin(), seq: Seq(seq) };
-    Entry { id, hlc: Hlc(seq), user, request: format!("r{seq}").parse().unwrap(), after: VersionVector::new(), payload }
+    Entry {
+        id,
+        hlc: Hlc(seq),
+        user,
+        request: format!("r{seq}").parse().unwrap(),
+        after: VersionVector::new(),
+        payload,
+        backdated: None,
+        is_late_act: false,
+    }
 }
 
 fn run() -> EntryBatch {
     let name = "ann".parse().unwrap();
     let text = "hello".parse().unwrap();
-    let entries =
-        [entry(1, Payload::Register(Register { key: key(), name })), entry(2, Payload::Post(Post::new(text)))];
-    EntryBatch { origin: origin(), from: Seq(1), entries: entries.iter().map(Entry::encode).collect() }
+    let entries = [
+        entry(1, Payload::Register(Register { key: key(), name })),
+        entry(2, Payload::Post(Post::from_parts(text, Default::default()))),
+    ];
+    EntryBatch { origin: origin(), from: Seq(1), entries: entries.iter().map(gaggle_base::convert::encode).collect() }
 }
 
 fn view() -> HostView {
@@ -102,16 +117,17 @@ fn bytes<T: Serialize>(message: &T) -> Vec<u8> {
 /// Valid encodings of each kind of message, including variants that carry data.
 fn samples() -> Vec<Vec<u8>> {
     let refusal = Refusal::new(ErrorCode::Busy, "in a moment");
-    let write = WriteOp::post("hello".parse().unwrap());
-    let body = RequestBody::Write { id: "r1".parse().unwrap(), op: write, ack: None };
+    let write = Operation::post("hello".parse().unwrap());
+    let body = RequestBody::Execute { id: "r1".parse().unwrap(), op: write, ack: None };
     let direct = v2::Operation::direct(vec!["bob".into()], "hello".parse().unwrap());
-    let timeline = RequestBody::Ask(Question::Timeline {
-        of: PostList::By("ann".into()),
+    let timeline = RequestBody::Query(Query::Posts(PostsQuery {
+        of: Timeline::By("ann".into()),
         limit: 20,
         since: Some(vector()),
         before: None,
         after: None,
-    });
+        floor: None,
+    }));
     let status = PrimaryStatus {
         epoch: Epoch(2),
         fitness: Fitness::Ready,
@@ -139,13 +155,13 @@ fn samples() -> Vec<Vec<u8>> {
     vec![
         bytes(&request(body)),
         bytes(&request(timeline)),
-        bytes(&ClientFrame::Follow { list: LiveList::Home.into(), token: token(), since: vector() }),
+        bytes(&ClientFrame::Subscribe { key: None, kind: StreamKind::Home, token: token(), since: vector() }),
         bytes(&request(RequestBody::Execute { id: "r2".parse().unwrap(), op: direct, ack: None })),
         bytes(&request(RequestBody::Query(v2::Query::conversations(20)))),
         bytes(&ClientFrame::Subscribe { key: None, kind: v2::StreamKind::Direct, token: token(), since: vector() }),
         bytes(&response),
         bytes(&ServerFrame::Serving { serving: true, epoch: Epoch(3) }),
-        bytes(&FeedFrame::Items { items: Vec::new(), cursor: vector(), token: token() }),
+        bytes(&FeedFrame::Events { events: Vec::new(), cursor: vector(), token: token() }),
         bytes(&FeedFrame::Ended(refusal)),
         bytes(&hello),
         bytes(&beat),
@@ -186,7 +202,7 @@ fn snapshot() -> Vec<u8> {
     let store = store();
     commit(&store, Write::Batch(run()));
     let mut chunk = Vec::new();
-    store.read(&mut |rows| chunk = gaggle_engine::service::snapshot::read_chunk(rows, &[], 1 << 20).bytes).unwrap();
+    store.read(&mut |rows| chunk = gaggle_engine::service::read_chunk(rows, &[], 1 << 20).bytes).unwrap();
     chunk
 }
 
@@ -237,7 +253,7 @@ fn feed_decoders(bytes: &[u8]) {
         }
         _ => {}
     }
-    if let Ok(entry) = Entry::decode(bytes) {
+    if let Ok(entry) = gaggle_engine::replica::entry::decode::<Payload>(bytes) {
         let run = EntryBatch { origin: entry.id.origin, from: entry.id.seq, entries: vec![bytes.to_vec()] };
         commit(&store, Write::Batch(run));
     }
@@ -285,10 +301,7 @@ fn run_node(frame: ClientFrame) -> Vec<Output> {
                 node.handle_input(at(ms), Input::Act { client, request, terms }, &mut out)
             }
             ClientFrame::Request(request) => node.handle_input(at(ms), Input::Client { client, request }, &mut out),
-            ClientFrame::Follow { list, token, since } => {
-                let feed = FeedId(ms);
-                node.handle_input(at(ms), Input::FeedOpened { client, feed, list, token, since }, &mut out);
-            }
+            ClientFrame::Retired(never) => match never {},
             ClientFrame::Subscribe { key, kind, token, since } => {
                 let feed = FeedId(ms);
                 node.handle_input(at(ms), Input::StreamOpened { client, feed, key, kind, token, since }, &mut out);
@@ -312,7 +325,7 @@ fn every_sample_is_valid() {
             || frame::decode_body::<PeerHello>(bytes).is_ok()
             || frame::decode_body::<Heartbeat>(bytes).is_ok()
             || frame::decode_body::<PeerMessage>(bytes).is_ok()
-            || Entry::decode(bytes).is_ok()
+            || gaggle_engine::replica::entry::decode::<Payload>(bytes).is_ok()
             || Topology::parse(&String::from_utf8_lossy(bytes), "lenss.toml").is_ok()
             || **bytes == snapshot()
     });
@@ -323,7 +336,8 @@ fn every_sample_is_valid() {
 #[test]
 fn the_maximum_timestamp_in_a_token_does_not_panic() {
     let token = SessionToken { vector: VersionVector::new(), hlc: Hlc(u64::MAX) };
-    let follow = ClientFrame::Follow { list: LiveList::Home.into(), token: token.clone(), since: VersionVector::new() };
+    let follow =
+        ClientFrame::Subscribe { key: None, kind: StreamKind::Home, token: token.clone(), since: VersionVector::new() };
     drop(run_node(follow));
     drop(run_node(ClientFrame::Request(Request { number: u64::MAX, token, key: None, body: RequestBody::Status })));
 }
@@ -331,8 +345,9 @@ fn the_maximum_timestamp_in_a_token_does_not_panic() {
 #[test]
 fn the_maximum_sequence_number_does_not_panic() {
     let far: VersionVector = [(origin(), Seq(u64::MAX))].into_iter().collect();
-    drop(run_node(ClientFrame::Follow {
-        list: LiveList::Home.into(),
+    drop(run_node(ClientFrame::Subscribe {
+        key: None,
+        kind: StreamKind::Home,
         token: SessionToken { vector: far.clone(), hlc: Hlc::ZERO },
         since: far.clone(),
     }));
@@ -373,13 +388,24 @@ fn a_token_or_cursor_of_more_origins_than_a_cluster_has_is_refused() {
             ClientFrame::Request(Request { number: 1, token: token.clone(), key: None, body })
         };
         let since = Some(origins(count));
-        let timeline =
-            RequestBody::Ask(Question::Timeline { of: PostList::Home, limit: 20, since, before: None, after: None });
+        let timeline = RequestBody::Query(Query::Posts(PostsQuery {
+            of: Timeline::Home,
+            limit: 20,
+            since,
+            before: None,
+            after: None,
+            floor: None,
+        }));
         let frames = [
             asked(&long, RequestBody::PROBE),
             asked(&none, timeline),
-            ClientFrame::Follow { list: LiveList::Home.into(), token: long.clone(), since: VersionVector::new() },
-            ClientFrame::Follow { list: LiveList::Home.into(), token: none.clone(), since: origins(count) },
+            ClientFrame::Subscribe {
+                key: None,
+                kind: StreamKind::Home,
+                token: long.clone(),
+                since: VersionVector::new(),
+            },
+            ClientFrame::Subscribe { key: None, kind: StreamKind::Home, token: none.clone(), since: origins(count) },
         ];
         for frame in frames {
             assert!(bytes(&frame).len() <= limits::CLIENT_FRAME_BYTES_MAX);

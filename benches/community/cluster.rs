@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 use gaggle_node::store::{LmdbStore, Store};
 use rustix::fs::{Advice, fadvise};
 use tempfile::TempDir;

@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gaggle_engine::service::set::{Setting, Value};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
 
 use crate::load::Random;
 use crate::seed::{Accounts, Seeder};
@@ -37,7 +38,7 @@ pub(crate) struct Habits {
     shape: Shape,
     pub(crate) accounts: u64,
     /// Each kind's name, its collection unless it is a post, and its mean.
-    kinds: [(&'static str, Option<Setting>, u64); 4],
+    kinds: [(&'static str, Option<Collection>, u64); 4],
 }
 
 impl Habits {
@@ -50,9 +51,9 @@ impl Habits {
         let per_account = |mean: u64| if shape == Shape::Fediverse { mean.div_ceil(ACCOUNTS_PER_MEMBER) } else { mean };
         let kinds = [
             ("post", None, options.posts),
-            ("follow", Some(Setting::Join), per_account(options.follows.min(accounts / 3))),
-            ("like", Some(Setting::Like), per_account(options.likes.min(accounts * options.posts / 3))),
-            ("boost", Some(Setting::Boost), BOOSTS_PER_ACCOUNT),
+            ("follow", Some(Collection::Follow), per_account(options.follows.min(accounts / 3))),
+            ("like", Some(Collection::Like), per_account(options.likes.min(accounts * options.posts / 3))),
+            ("boost", Some(Collection::Boost), BOOSTS_PER_ACCOUNT),
         ];
         Ok(Self { shape, accounts, kinds })
     }
@@ -145,14 +146,14 @@ struct History {
 }
 
 impl History {
-    fn write(&mut self, seeder: &mut Seeder, setting: Option<Setting>) -> Result<()> {
+    fn write(&mut self, seeder: &mut Seeder, setting: Option<Collection>) -> Result<()> {
         let Some(setting) = setting else { return self.post(seeder) };
         loop {
-            let account = match self.habits.shape == Shape::Fediverse && setting != Setting::Boost {
+            let account = match self.habits.shape == Shape::Fediverse && setting != Collection::Boost {
                 true => self.habits.active(self.random.below(self.habits.active_count())),
                 false => self.tickets[self.random.below(self.tickets.len() as u64) as usize],
             };
-            let is_follow = setting == Setting::Join;
+            let is_follow = setting == Collection::Follow;
             let key = if is_follow { self.random.rank(self.habits.accounts) } else { self.recent_post() };
             let own = self.records.entry((account, setting as u8)).or_default();
             if key != account && (own.len() as u64) < RECORDS_MAX && own.insert(key) {

@@ -9,12 +9,14 @@ use gaggle::client::v2::{self, Collection, key_of};
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits::CUT_ENTRIES_MAX;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::service::commit::{EntryBatch, StoreState, Write, WriteId, WriterMark};
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::{Post, PostId};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::meta::{StoreState, WriterMark};
+use gaggle_engine::service::{Write, WriteId};
 use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::users::account::Register;
 use tokio::time::Instant;
 
 use crate::cluster::copy;
@@ -172,7 +174,7 @@ impl Seeder {
         let inbox = format!("{uri}/inbox");
         let actor = v2::Value::of(&RemoteActor { uri, handle, inbox, profile, ..RemoteActor::default() });
         let mut payload =
-            Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value: Value::Off }).into();
+            Payload::Record(Record { collection: Collection::HomeRead, key: RecordKey::Own, value: Value::Off }).into();
         if let v2::Payload::Record(record) = &mut payload {
             record.collection = Collection::RemoteActor;
             record.value = actor;
@@ -185,7 +187,8 @@ impl Seeder {
         let at = self.accounts.time(self.writes);
         let author = self.users[account as usize];
         let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
-        let mut payload = Payload::Post(Post { reply_to, ..Post::new(text.parse()?) }).into();
+        let mut payload =
+            Payload::Post(Post { reply_to, ..Post::from_parts(text.parse()?, Default::default()) }).into();
         let mut id = PostId { author, request: request_id(at) };
         if let v2::Payload::Post(post) = &mut payload
             && (self.accounts.is_remote)(account)
@@ -205,20 +208,20 @@ impl Seeder {
     }
 
     pub(crate) fn follow(&mut self, account: u64, other: u64) -> Result<()> {
-        let subject = Subject::Person(self.users[other as usize]);
-        self.write(account, Payload::Set(Set { setting: Setting::Join, subject, value: Value::On }))
+        let subject = RecordKey::Account(self.users[other as usize]);
+        self.write(account, Payload::Record(Record { collection: Collection::Follow, key: subject, value: Value::On }))
     }
 
     /// Likes or boosts a post, or undoes that.
-    pub(crate) fn mark(&mut self, account: u64, setting: Setting, post: u64, value: Value) -> Result<()> {
-        let subject = Subject::Post(self.posts[post as usize].clone());
-        self.write(account, Payload::Set(Set { setting, subject, value }))
+    pub(crate) fn mark(&mut self, account: u64, setting: Collection, post: u64, value: Value) -> Result<()> {
+        let subject = RecordKey::Post(self.posts[post as usize].clone());
+        self.write(account, Payload::Record(Record { collection: setting, key: subject, value }))
     }
 
     /// Moves an account's read marker to the present.
     pub(crate) fn mark_read(&mut self, account: u64) -> Result<()> {
         let value = Value::Text(Hlc::at(self.accounts.time(self.writes)).0.to_string().parse()?);
-        self.write(account, Payload::Set(Set { setting: Setting::HomeRead, subject: Subject::Oneself, value }))
+        self.write(account, Payload::Record(Record { collection: Collection::HomeRead, key: RecordKey::Own, value }))
     }
 
     /// Keeps a size for the report.

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use gaggle_engine::service::set::{Setting, Value};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::Cluster;
@@ -72,7 +73,7 @@ fn fill(seeder: &mut Seeder, likes: [u64; 3], follows: [u64; 3]) -> Result<()> {
     }
     for post in 0..3 * PAGE {
         (0..likes[(post / PAGE) as usize])
-            .try_for_each(|account| seeder.mark(CROWD + account, Setting::Like, post, Value::On))?;
+            .try_for_each(|account| seeder.mark(CROWD + account, Collection::Like, post, Value::On))?;
     }
     Ok(())
 }
@@ -120,7 +121,12 @@ async fn overwrites(options: &Options, times: u64) -> Result<()> {
         seeder.post(0, TEXT, None)?;
         for (account, times) in [(0, 1), (1, times)] {
             for left in (0..times).rev() {
-                seeder.mark(account, Setting::Like, 0, if left.is_multiple_of(2) { Value::On } else { Value::Off })?;
+                seeder.mark(
+                    account,
+                    Collection::Like,
+                    0,
+                    if left.is_multiple_of(2) { Value::On } else { Value::Off },
+                )?;
                 seeder.mark_read(account + 2)?;
             }
         }

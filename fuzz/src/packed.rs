@@ -9,7 +9,7 @@ mod group;
 
 use std::collections::BTreeMap;
 
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 use block::Slot;
 use group::{Group, Row};

@@ -3,9 +3,12 @@
 use gaggle_base::id::{Epoch, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_engine::replica::entry::{decode, encode};
-use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId, WriterMark};
-use gaggle_engine::service::snapshot::Part;
-use gaggle_engine::service::tables::{Tables, Transaction};
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::memory_tables::{Tables, Transaction};
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service;
+use gaggle_engine::service::{Write, WriteId};
 use gaggle_protocol::model::payload::Payload;
 
 pub(crate) fn entry(bytes: &[u8]) {
@@ -30,8 +33,8 @@ pub(crate) fn snapshot(bytes: &[u8]) {
 fn commit_twice(write: Write) {
     let (mut tables, writes) = (Tables::default(), [(WriteId(1), write)]);
     let writer = WriterMark { process: "W5".parse().expect("a name"), pid: 1, version: 1 };
-    commit::take_epoch(&mut Transaction::new(&mut tables), &writer);
+    service::take_epoch(&mut Transaction::new(&mut tables), &writer);
     for _ in 0..2 {
-        commit::commit(&mut Transaction::new(&mut tables), Epoch(1), Wall(1), &writes).expect("the current epoch");
+        service::commit(&mut Transaction::new(&mut tables), Epoch(1), Wall(1), &writes).expect("the current epoch");
     }
 }

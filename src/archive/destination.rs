@@ -65,8 +65,8 @@ pub enum UploadError {
 
 impl UploadError {
     /// The error for a gateway's response with the status 413 or 422, which a full quota and an old cluster also have.
-    pub fn unprocessable(message: String) -> Self {
-        let is_about_account = matches!(Reason::decode(&message), Some(Reason::StorageQuota | Reason::OldCluster));
+    pub fn unprocessable(reason: Option<Reason>, message: String) -> Self {
+        let is_about_account = matches!(reason, Some(Reason::StorageQuota | Reason::OldCluster));
         if is_about_account { Self::Fatal(message) } else { Self::Rejected(message) }
     }
 }

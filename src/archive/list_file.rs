@@ -2,12 +2,12 @@
 
 use std::io::{Read, Seek};
 
-use csv::{ReaderBuilder, Trim};
+use csv::StringRecord;
 use unicode_normalization::UnicodeNormalization;
 
 use super::options::{ListKind, Options};
 use super::report::Error;
-use gaggle_base::convert::spreadsheet::{DELIMITERS, title, truth};
+use gaggle_base::convert::spreadsheet::{self, title, truth};
 use gaggle_base::convert::text;
 use gaggle_base::id::{Language, UserName};
 use gaggle_base::limits;
@@ -48,17 +48,10 @@ fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, 
     if content.trim().is_empty() {
         return Err(Error::Invalid("the file is empty".to_owned()));
     }
-    let useful = |delimiter: &u8| {
-        // Any word can be a name, so a name alone is the weakest sign of the right delimiter.
-        let weight = |cell: &String| match is_address_title(cell) || is_url(cell) || has_domain(cell) {
-            true => 2,
-            false => usize::from(account(cell).is_some()),
-        };
-        records(content, *delimiter).filter_map(|(_, cells)| cells.iter().map(weight).max()).sum::<usize>()
-    };
-    // Of equally good delimiters, the last one wins.
-    let delimiter = DELIMITERS.into_iter().rev().max_by_key(useful).unwrap_or(b',');
-    let mut table: Table = records(content, delimiter).take(limits::LIST_FILE_ROWS_MAX + 1).collect();
+    let rows = spreadsheet::rows(content, |rows| rows.iter().map(likeness).sum());
+    let numbered =
+        |row: &StringRecord| (row.position().map_or(0, csv::Position::line), cells(row).map(String::from).collect());
+    let mut table: Table = rows.iter().take(limits::LIST_FILE_ROWS_MAX + 1).map(numbered).collect();
     if table.len() > limits::LIST_FILE_ROWS_MAX {
         return Err(Error::Invalid(format!("the list has more than the limit of {} rows", limits::LIST_FILE_ROWS_MAX)));
     }
@@ -82,17 +75,15 @@ fn parse(content: &str, name: &str, kind: Option<ListKind>) -> Result<ListFile, 
     Ok(ListFile { kind, rows })
 }
 
-fn records(content: &str, delimiter: u8) -> impl Iterator<Item = (u64, Vec<String>)> {
-    let mut reader = ReaderBuilder::new();
-    reader.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
-    let records = reader.from_reader(content.as_bytes()).into_records().flatten();
-    let records = records.filter(|record| record.iter().any(|cell| !cell.is_empty()) && !record[0].starts_with("sep="));
-    records.map(|record| {
-        // A space after a delimiter keeps the parser from seeing quotes.
-        let cell =
-            |cell: &str| cell.strip_prefix('"').and_then(|cell| cell.strip_suffix('"')).unwrap_or(cell).to_owned();
-        (record.position().map_or(0, csv::Position::line), record.iter().take(16).map(cell).collect())
-    })
+/// How much a row looks like one of a list. Any word can be a name, so a name alone is the weakest sign.
+fn likeness(row: &StringRecord) -> usize {
+    let is_address = |cell| is_address_title(cell) || is_url(cell) || has_domain(cell);
+    cells(row).map(|cell| if is_address(cell) { 2 } else { usize::from(account(cell).is_some()) }).max().unwrap_or(0)
+}
+
+fn cells(row: &StringRecord) -> impl Iterator<Item = &str> {
+    // A space after a delimiter keeps the parser from seeing quotes.
+    row.iter().take(16).map(|cell| cell.strip_prefix('"').and_then(|cell| cell.strip_suffix('"')).unwrap_or(cell))
 }
 
 fn row(kind: ListKind, header: &[String], cells: &[String]) -> Result<Row, &'static str> {

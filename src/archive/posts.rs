@@ -16,7 +16,6 @@ use super::profile;
 use super::report::{Error, Outcome, Report};
 use super::split;
 use super::spool::Spool;
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
@@ -288,13 +287,14 @@ impl<D: Destination> Writer<'_, D> {
 
     /// Uploads the extracted file of an attachment.
     async fn upload(&mut self, media: &OldMedia, file: &Path) -> Result<Attachment, UploadError> {
-        let description: String = printable(&media.description).chars().take(self.limit.description_chars()).collect();
-        if media.description.chars().count() > self.limit.description_chars() {
+        let description: String =
+            printable(&media.description).chars().take(gaggle_base::limits::DESCRIPTION_CHARS_MAX).collect();
+        if media.description.chars().count() > gaggle_base::limits::DESCRIPTION_CHARS_MAX {
             self.report.note("an alt text was shortened", &description);
         }
         let description = Some(description).filter(|text| !text.trim().is_empty());
         let upload = self.upload_patiently(file).await?;
-        Ok(build!(Attachment { description, focus: media.focus, ..upload }))
+        Ok(Attachment { description, focus: media.focus, ..upload })
     }
 
     async fn upload_patiently(&mut self, file: &Path) -> Result<Attachment, UploadError> {
@@ -319,7 +319,6 @@ fn skipped(error: TextError) -> Outcome {
         | TextError::OverSize(..)
         | TextError::WarningTooLong => "it is longer than a post may be",
         TextError::ControlCharacter => "it has a control character",
-        _ => "its text is invalid",
     };
     Outcome::Skipped(reason.to_owned())
 }

@@ -7,7 +7,6 @@ use super::report::{Error, Report};
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
 use gaggle_client::text::graphemes;
-use gaggle_client::v2::if_upgraded;
 use gaggle_client::v2::{Client, Collection, Operation, Profile, Value};
 use gaggle_client::v2::{Preferences, ProfileExtras};
 use gaggle_client::{ClientError, ErrorCode};
@@ -66,8 +65,8 @@ pub(super) async fn import(client: &Client, me: &Profile, old: &OldProfile, repo
     }
     if !more.is_empty() {
         let extras = ProfileExtras { fields: more, ..me.extras.as_deref().cloned().unwrap_or_default() };
-        let done = if_upgraded(client.write(Operation::set_own(Collection::ProfileExtras, Value::of(&extras))).await)?;
-        report.note(if done.is_some() { IMPORTED } else { LEFT_OUT }, "further fields");
+        client.write(Operation::set_own(Collection::ProfileExtras, Value::of(&extras))).await?;
+        report.note(IMPORTED, "further fields");
     }
     Ok(())
 }

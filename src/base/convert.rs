@@ -123,11 +123,25 @@ pub fn is_same_address(one: &str, other: &str) -> bool {
     address_spellings(one)[0].eq_ignore_ascii_case(&address_spellings(other)[0])
 }
 
+/// Reads a length of time in any letter case, such as `5s`, `5 minutes` or `1h 30m`. A day has 24 hours.
+pub fn duration(text: &str) -> Option<std::time::Duration> {
+    let span: jiff::Span = text.to_ascii_lowercase().parse().ok()?;
+    span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::id::{Origin, Seq, SessionToken, VersionVector};
     use crate::time::Hlc;
+
+    #[test]
+    fn a_duration_has_a_unit_in_any_letter_case() {
+        let seconds = |text| duration(text).map(|duration| duration.as_secs());
+        assert_eq!(["30s", "30 sec", "5M", "5 Minutes", "1hour"].map(seconds), [30, 30, 300, 300, 3_600].map(Some));
+        assert_eq!(["0s", "2 DAYS", "65535d", "1h 30m"].map(seconds), [0, 172_800, 5_662_224_000, 5_400].map(Some));
+        assert_eq!(["5", "", "-5s", "1 month", "soon"].map(seconds), [None; 5]);
+    }
 
     #[test]
     fn what_nobody_sees_refuses_no_post() {

@@ -1,9 +1,6 @@
 //! Every error code that a caller can get: its number, its name, what to do about it, and the exit status of a command.
 //!
 //! A number is never reused. The names appear in the output of `--json`, so they do not change.
-//!
-//! The released error response is a code and a message, and cannot grow. A typed reason is therefore encoded as the
-//! fixed start of the message, and callers match on the decoded value.
 
 use serde::{Deserialize, Serialize};
 
@@ -116,11 +113,6 @@ error_codes! {
 }
 
 impl ErrorCode {
-    /// Whether the cluster may be too old for the request. A server that cannot decode one reports it as invalid.
-    pub const fn may_need_upgrade(self) -> bool {
-        matches!(self, Self::NeedsUpgrade | Self::BadRequest)
-    }
-
     /// Whether the write would have changed nothing.
     pub const fn is_no_change(self) -> bool {
         matches!(self, Self::AlreadyJoined | Self::NotJoined)
@@ -153,33 +145,77 @@ impl From<ErrorCode> for u16 {
 
 /// The error response to a request: a code for programs and a message for users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(try_from = "(u16, String)", into = "(u16, String)")]
 #[error("{message}")]
 pub struct Refusal {
     /// The stable error code.
     pub code: ErrorCode,
+    /// A more specific cause, if the error has one. It implies the code.
+    pub reason: Option<Reason>,
     /// A description of the error, for users.
     pub message: String,
 }
 
 impl Refusal {
-    /// Creates an error response.
+    /// Creates an error response without a reason.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        Self { code, reason: None, message: message.into() }
+    }
+}
+
+/// On the wire, an error is the number of its reason, or else of its code, and its message.
+impl From<Refusal> for (u16, String) {
+    fn from(error: Refusal) -> Self {
+        (error.reason.map_or(error.code as u16, |reason| reason as u16), error.message)
+    }
+}
+
+impl TryFrom<(u16, String)> for Refusal {
+    type Error = UnknownCode;
+
+    fn try_from((number, message): (u16, String)) -> Result<Self, UnknownCode> {
+        match Reason::ALL.iter().find(|reason| **reason as u16 == number) {
+            Some(reason) => Ok(Self { message, ..Self::from(*reason) }),
+            None => Ok(Self::new(number.try_into()?, message)),
+        }
+    }
+}
+
+/// An error within a tagged value has no reason, because the value does not know its reader's version.
+impl<C> minicbor::Encode<C> for Refusal {
+    fn encode<W: minicbor::encode::Write>(
+        &self,
+        out: &mut minicbor::Encoder<W>,
+        _: &mut C,
+    ) -> Result<(), minicbor::encode::Error<W::Error>> {
+        out.bytes(&crate::convert::encode(&(self.code, &self.message)))?.ok()
+    }
+}
+
+impl<'b, C> minicbor::Decode<'b, C> for Refusal {
+    fn decode(input: &mut minicbor::Decoder<'b>, _: &mut C) -> Result<Self, minicbor::decode::Error> {
+        crate::convert::decode(input.bytes()?).map_err(minicbor::decode::Error::message)
     }
 }
 
 macro_rules! reasons {
-    ($($name:ident: $code:ident, $text:literal;)*) => {
+    ($($name:ident = $number:literal, $key:literal, $code:ident, $text:literal;)*) => {
         /// Why a request was rejected, in more detail than its [`ErrorCode`].
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Reason { $(#[doc = $text] $name,)* }
+        pub enum Reason { $(#[doc = $text] $name = $number,)* }
 
         impl Reason {
             /// Every reason.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
-            const fn code(self) -> ErrorCode {
+            /// The code of its errors.
+            pub const fn code(self) -> ErrorCode {
                 match self { $(Self::$name => ErrorCode::$code,)* }
+            }
+
+            /// The name in a gateway's error response.
+            pub const fn name(self) -> &'static str {
+                match self { $(Self::$name => $key,)* }
             }
 
             /// The start of the message.
@@ -190,27 +226,25 @@ macro_rules! reasons {
     };
 }
 
-// The released error response has only a code and a message, and neither it nor the list of codes can grow. So a reason
-// travels as the fixed start of its message, which is also how released servers send theirs. This table is the only place
-// that encodes and decodes it, and the golden messages pin each text.
+// Codes and reasons share one range of numbers. Release 0.1.17 recognises these reasons by their texts.
 reasons! {
-    SecondFactorMissing: WrongCode, "this account needs a two-factor code from its authenticator app, or a recovery code";
-    SecondFactorWrong: WrongCode, "this two-factor code is wrong or was already used: wait for the next one";
-    OldCluster: NeedsUpgrade, "this needs every process of the cluster to run the current release: try again when all are running and upgraded";
-    StorageQuota: BadRequest, "This file would exceed your storage quota";
-    UnknownUpload: BadRequest, "An attachment has expired or is already in a post. Upload the file again";
-    MixedAttachments: BadRequest, "Attach either pictures or one video or audio file, once they are processed";
-    RestrictedPost: BadRequest, "this request may refer only to public and unlisted posts";
-    UnknownOption: BadRequest, "The chosen vote option does not exist";
-    SeveralChoices: BadRequest, "You have already voted on this poll in the same request, and it allows only one choice. No vote was stored";
-    LeaseExpired: TooOld, "this request waited too long to be ordered among later ones, and this attempt stored nothing";
-    Overtaken: TooOld, "you have changed the same thing since this request was sent, so this attempt stored nothing";
+    SecondFactorMissing = 101, "second-factor-missing", WrongCode, "this account needs a two-factor code from its authenticator app, or a recovery code";
+    SecondFactorWrong = 102, "second-factor-wrong", WrongCode, "this two-factor code is wrong or was already used: wait for the next one";
+    OldCluster = 103, "old-cluster", NeedsUpgrade, "this needs every process of the cluster to run the current release: try again when all are running and upgraded";
+    StorageQuota = 104, "storage-quota", BadRequest, "This file would exceed your storage quota";
+    UnknownUpload = 105, "unknown-upload", BadRequest, "An attachment has expired or is already in a post. Upload the file again";
+    MixedAttachments = 106, "mixed-attachments", BadRequest, "Attach either pictures or one video or audio file, once they are processed";
+    RestrictedPost = 107, "restricted-post", BadRequest, "this request may refer only to public and unlisted posts";
+    UnknownOption = 108, "unknown-option", BadRequest, "The chosen vote option does not exist";
+    SeveralChoices = 109, "several-choices", BadRequest, "You have already voted on this poll in the same request, and it allows only one choice. No vote was stored";
+    LeaseExpired = 110, "lease-expired", TooOld, "this request waited too long to be ordered among later ones, and this attempt stored nothing";
+    Overtaken = 111, "overtaken", TooOld, "you have changed the same thing since this request was sent, so this attempt stored nothing";
 }
 
 impl Reason {
-    /// Decodes the reason in the message of a primary or a gateway.
-    pub fn decode(message: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|reason| message.starts_with(reason.text()))
+    /// The reason with a [name](Self::name).
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|reason| reason.name() == name)
     }
 
     /// Whether a login had the right password, and failed for its second factor.
@@ -221,14 +255,7 @@ impl Reason {
 
 impl From<Reason> for Refusal {
     fn from(reason: Reason) -> Self {
-        Self::new(reason.code(), reason.text())
-    }
-}
-
-impl Refusal {
-    /// The typed reason, if the error has one.
-    pub fn reason(&self) -> Option<Reason> {
-        Reason::decode(&self.message).filter(|reason| reason.code() == self.code)
+        Self { code: reason.code(), reason: Some(reason), message: reason.text().to_owned() }
     }
 }
 
@@ -237,10 +264,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reason_is_decoded_as_itself_and_never_from_quoted_input() {
+    fn a_reason_survives_the_wire_whatever_its_message_says() {
+        let sent = |error: &Refusal| crate::convert::decode::<Refusal>(&crate::convert::encode(error)).unwrap();
         for reason in Reason::ALL {
-            assert_eq!(Refusal::from(*reason).reason(), Some(*reason));
-            assert_eq!(Reason::decode(&format!("unknown file {}", reason.text())), None);
+            let reworded = Refusal { message: "other words".into(), ..Refusal::from(*reason) };
+            let quoting = Refusal::new(reason.code(), reason.text());
+            assert_eq!([sent(&reworded), sent(&quoting)], [reworded, quoting]);
+            assert_eq!(Reason::named(reason.name()), Some(*reason));
+            assert!(ErrorCode::try_from(*reason as u16).is_err());
         }
     }
 

@@ -19,9 +19,6 @@ pub use name::is_word;
 pub use name::{Hashtag, HostId, InvalidName, Language, PostText, ProcessId, PublicKey, RequestId, UserId, UserName};
 pub use vector::VersionVector;
 
-/// The hash of a key. It is another name for [`UserId`], which released programs use.
-pub type KeyHash = UserId;
-
 /// The entries that a client has seen. Its reads and writes wait until the serving host holds them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SessionToken {

@@ -19,7 +19,6 @@ mod profiles;
 mod queues;
 mod reads;
 mod repair;
-mod versions;
 mod wide;
 
 use std::time::Duration;
@@ -38,7 +37,6 @@ pub use profiles::*;
 pub use queues::*;
 pub use reads::*;
 pub use repair::*;
-pub use versions::*;
 pub use wide::*;
 
 /// The unit of the longer limits, published as [`crate::time::DAY`].

@@ -1,22 +1,7 @@
 //! Macros that the crates of the workspace share.
 
-use crate::error::Refusal;
 use crate::id::{HostId, PostText, ProcessId, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use crate::time::{Hlc, Wall};
-
-/// Struct update syntax for a `#[non_exhaustive]` struct of another crate, where Rust allows only assignments.
-///
-/// The base is evaluated first, and is moved.
-#[macro_export]
-macro_rules! build {
-    ($($type:ident)::+ { $($field:ident $(: $value:expr)?,)+ ..$base:expr }) => {{
-        let mut built: $($type)::+ = $base;
-        $(built.$field = $crate::build!(@value $field $($value)?);)+
-        built
-    }};
-    (@value $field:ident) => { $field };
-    (@value $field:ident $value:expr) => { $value };
-}
 
 /// Embeds types whose layout is frozen in tagged values, as their postcard bytes.
 #[macro_export]
@@ -44,5 +29,5 @@ macro_rules! positional {
     )*};
 }
 
-positional!(Refusal, crate::id::EntryId);
+positional!(crate::id::EntryId);
 positional!(HostId, PostText, ProcessId, PublicKey, RequestId, Seq, UserId, UserName, VersionVector, Hlc, Wall);

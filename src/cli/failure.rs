@@ -217,7 +217,7 @@ impl From<Refusal> for Failure {
         Self {
             hint: Some(hint.into()),
             hints_at_id: refusal.code == ErrorCode::IdReused,
-            reason: refusal.reason(),
+            reason: refusal.reason,
             ..Self::new(Kind::Refused(refusal.code), refusal.message)
         }
     }

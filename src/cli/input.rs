@@ -145,7 +145,6 @@ pub(crate) fn invalid_text(error: TextError) -> Failure {
         TextError::ControlCharacter => {
             Failure::usage("the text contains a control character").hint("remove it; only line breaks are allowed")
         }
-        _ => Failure::usage("the text is invalid"),
     }
 }
 

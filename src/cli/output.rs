@@ -396,7 +396,7 @@ impl Output {
                 let verb = if warning.sanction == Sanction::Silence { "silenced" } else { "warned" };
                 format!("was {verb} by the moderators: {}", escape(&warning.text)).trim_end_matches([':', ' ']).into()
             }),
-            NotificationKind::Site | _ => "notified you",
+            NotificationKind::Site => "notified you",
         };
         let about = |post: &PostView| {
             let id = self.paint(Paint::Dim, &short_id(post.id.as_str()));
@@ -538,7 +538,6 @@ fn zoned(wall: Wall) -> jiff::Zoned {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::build;
     use gaggle_base::id::{Origin, Seq, VersionVector};
     use gaggle_base::time::Hlc;
     use gaggle_client::{Presentation, Timestamp};
@@ -551,17 +550,17 @@ mod tests {
     fn posts_have_the_shape_of_the_contract() {
         let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 7 };
         let made = Hlc::at(Wall(1_700_000_000_000_001));
-        let post = build!(PostView {
+        let post = PostView {
             cursor: vector(),
-            details: build!(PostDetails { created: made, ..Default::default() }),
+            details: PostDetails { created: made, ..Default::default() },
             ..PostView::from_parts(
                 "x/1".parse().unwrap(),
                 "ann".into(),
                 Timestamp { hlc: Hlc::at(Wall(1_800_000_000_000_000)), origin },
                 Seq(9),
-                "hi \u{202e}".into()
+                "hi \u{202e}".into(),
             )
-        });
+        };
         let line = Output::for_programs().post(&post);
         let value: Value = serde_json::from_str(&line).unwrap();
         assert_eq!(
@@ -573,18 +572,14 @@ mod tests {
         let plain = Output::plain();
         let time = seconds_text(made.wall());
         assert_eq!(plain.post(&post), format!("{time}  x/1  ann: hi \\u{{202e}}"));
-        let details =
-            build!(PostDetails { created: made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() });
+        let details = PostDetails { created: made, edited: Some(Hlc(1)), likes: 1, replies: 2, ..Default::default() };
         let id = "06h8710l2lpbhar1054tetukp4".parse().unwrap();
-        let post = build!(PostView { id, text: "one\ntwo".into(), details, ..post });
+        let post = PostView { id, text: "one\ntwo".into(), details, ..post };
         let shown = plain.post(&post);
         assert_eq!(shown, format!("{time}  etukp4  ann: one\n    two  [edited, 1 like, 2 replies]"));
         let presentation =
             Some(Box::new(Presentation { warning: Some("the end".parse().unwrap()), ..Default::default() }));
-        let post = build!(PostView {
-            details: build!(PostDetails { created: made, presentation, ..Default::default() }),
-            ..post
-        });
+        let post = PostView { details: PostDetails { created: made, presentation, ..Default::default() }, ..post };
         assert_eq!(
             plain.post(&post),
             format!("{time}  etukp4  ann: the end  [content warning: open with 'gaggle thread etukp4']")
@@ -592,7 +587,7 @@ mod tests {
         assert_eq!(post_json(&post)["warning"], "the end");
         assert_eq!(plain.opened().post(&post), format!("{time}  etukp4  ann: the end\n    one\n    two"));
         let terminal = Output::new(Reader::Plain, Times::Short);
-        let long = build!(PostView { text: "a\n".repeat(99), details: PostDetails::default(), ..post });
+        let long = PostView { text: "a\n".repeat(99), details: PostDetails::default(), ..post };
         assert!(terminal.post(&long).ends_with("a\n    a  [long post: open with 'gaggle thread etukp4']"));
         assert_eq!(terminal.post(&long).lines().count(), LINES_MAX);
         assert_eq!(terminal.opened().post(&long).lines().count(), 99);

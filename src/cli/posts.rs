@@ -199,7 +199,6 @@ pub(crate) fn meant(path: &Path, request: &str) -> Option<PostId> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::build;
     use gaggle_base::id::UserId;
 
     fn post(author: u8, id: &str) -> KnownPost {
@@ -318,21 +317,19 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("posts");
         assert_eq!(kept(&path), []);
-        let shown = |number: u32| {
-            build!(PostView {
-                cursor: Default::default(),
-                details: Default::default(),
-                ..PostView::from_parts(
-                    format!("a-rather-long-id-that-somebody-chose-{number}").parse().unwrap(),
-                    "ann".into(),
-                    gaggle_client::Timestamp {
-                        hlc: gaggle_base::time::Hlc(1),
-                        origin: gaggle_base::id::Origin { host: "h".parse().unwrap(), incarnation: 1 },
-                    },
-                    gaggle_base::id::Seq(1),
-                    "hi \nthere".into()
-                )
-            })
+        let shown = |number: u32| PostView {
+            cursor: Default::default(),
+            details: Default::default(),
+            ..PostView::from_parts(
+                format!("a-rather-long-id-that-somebody-chose-{number}").parse().unwrap(),
+                "ann".into(),
+                gaggle_client::Timestamp {
+                    hlc: gaggle_base::time::Hlc(1),
+                    origin: gaggle_base::id::Origin { host: "h".parse().unwrap(), incarnation: 1 },
+                },
+                gaggle_base::id::Seq(1),
+                "hi \nthere".into(),
+            )
         };
         for page in 0..10 {
             keep(&path, &(page * 1_000..(page + 1) * 1_000).map(shown).collect::<Vec<_>>());

@@ -29,6 +29,7 @@ use crate::profile::Profile;
 use crate::reach;
 use crate::tasks::spawn;
 use gaggle_base::convert::{self, to_usize};
+use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, HostId, ProcessId, RequestId, SessionToken, UserId, UserName, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -348,7 +349,7 @@ impl Session {
         let result = self.write_with(Retry::ById, id, op, ack).await;
         // A text over the site's limit is a mistake in the command, and has that exit status.
         if let (Err(failure), Some((text, warning))) = (&result, long)
-            && matches!(failure.kind, Kind::Refused(code) if code.may_need_upgrade())
+            && matches!(failure.kind, Kind::Refused(ErrorCode::BadRequest))
             && let Ok(limit) = self.0.client.post_limit().await
         {
             limit.check(&text, &warning).map_err(invalid_text)?;
@@ -451,7 +452,7 @@ impl Session {
         let mut names = Vec::new();
         let mut before = None;
         loop {
-            let query = Query::new_related(accounts.clone(), before, u32::MAX);
+            let query = Query::Related { accounts: accounts.clone(), before, limit: u32::MAX };
             let page = self.0.client.profiles(query).await?;
             let Some(last) = page.last() else { break };
             before = Some(last.user);
@@ -503,7 +504,7 @@ impl Session {
             StreamEvent::Deleted { post, .. } => {
                 self.shown_author(post).map(|author| self.0.output.deleted(post.request.as_str(), &author))
             }
-            StreamEvent::Gone { .. } | StreamEvent::Notification { .. } | _ => None,
+            StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => None,
         }
     }
 

@@ -269,7 +269,6 @@ fn process_row(host: &HostStatus, process: &ProcessStatus) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::build;
     use gaggle_base::id::{Epoch, Origin, ProcessId, Seq};
     use gaggle_base::topology::Role;
     use gaggle_client::{Duty, HostHealth, HostReport};
@@ -340,13 +339,13 @@ mod tests {
         let alarm = Alarm::new("a_b", "p", "n");
         let problem = Some(alarm.clone());
         let certificate_expires = Some(1_700_000_000);
-        let gateway = build!(GatewayStatus {
+        let gateway = GatewayStatus {
             problem,
             is_listening: true,
             certificate_expires,
             ..GatewayStatus::from_parts(process, host, 3)
-        });
-        let mut health = build!(ClusterHealth { gateways: vec![gateway], ..ClusterHealth::default() });
+        };
+        let mut health = ClusterHealth { gateways: vec![gateway], ..ClusterHealth::default() };
         let alarm_json = json!({"code": "a_b", "problem": "p", "next_step": "n"});
         let json = health_json(&status, &health);
         assert_eq!(

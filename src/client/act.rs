@@ -41,7 +41,6 @@ pub struct AppRequest {
     pub(crate) acted_at: Instant,
     /// The earliest time at which its writes may take effect.
     pub(crate) effect_from: Instant,
-    pub(crate) read_at: Instant,
     /// The date of a write that was acknowledged before `acted_at`. A fast clock on any host can put it in the future.
     pub(crate) previous: Wall,
     timing: Timing,
@@ -50,6 +49,8 @@ pub struct AppRequest {
     pub(crate) follows: Option<Predecessors>,
     key: Option<Key>,
     has_written: AtomicBool,
+    /// Whether the session has seen all that every host held after the request was read.
+    pub(crate) has_caught_up: AtomicBool,
 }
 
 /// What derives from an `Idempotency-Key`.
@@ -71,13 +72,13 @@ impl AppRequest {
             sender,
             acted_at,
             effect_from: acted_at,
-            read_at: Instant::now(),
             previous: Wall(0),
             timing,
             is_timeline_item: false,
             follows,
             key: None,
             has_written: AtomicBool::new(false),
+            has_caught_up: AtomicBool::new(false),
         }
     }
 

@@ -10,8 +10,8 @@
 //! | was read late, and its app waits | the host catches up | it fails if a later act conflicts |
 //! | was abandoned | the host catches up | it is dropped |
 //!
-//! The host may fail to catch up. So in the last two cases the write takes effect at the time when its user acted, and loses
-//! to whatever later act a merge brings.
+//! To catch up, the gateway asks every host what it holds. If one does not respond in time, the write takes effect at the time
+//! when its user acted, and so loses to whatever later act a merge brings.
 //!
 //! [`Attempts`] makes these decisions without I/O, for the gateway and for the simulator.
 
@@ -21,15 +21,6 @@ use gaggle_base::error::Reason;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::wire::client::{ActTerms, Attempt};
-
-/// A host that still counts as up after this time has reported what it held before.
-const REPORT_WAIT: Duration = Duration::from_secs(1);
-/// A host with nothing new has repeated its record after this time: a report's interval, a quiet heartbeat and a margin.
-const RECORD_WAIT: Duration = Duration::from_millis(1_750);
-
-const _: () =
-    assert!(RECORD_WAIT.as_millis() > limits::REPORT_INTERVAL.as_millis() + limits::QUIET_HEARTBEAT.as_millis());
-const _: () = assert!(RECORD_WAIT.as_millis() < limits::LATE_ACT_WAIT.as_millis());
 
 /// How a request relates to its user's other acts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,9 +58,9 @@ impl Attempts {
     }
 
     /// The same for a write whose timestamp is its place in timelines. Apps that poll by id would miss it if it were
-    /// backdated, so even a young request waits until it can have a record from each host.
+    /// backdated, so even a young request gives slow hosts time to respond.
     pub(crate) fn of_timeline_item(timing: Timing) -> Self {
-        Self { late_wait_min: RECORD_WAIT, ..Self::new(timing) }
+        Self { late_wait_min: limits::LATE_ACT_WAIT / 2, ..Self::new(timing) }
     }
 
     /// The same for a further write of a request, which must not stop halfway.
@@ -77,22 +68,16 @@ impl Attempts {
         Self { first_timing, ..Self::new(Timing::Independent) }
     }
 
-    /// How long a request of this age waits for its host to receive the acts of other hosts. Links recover from a short
+    /// The longest that a request of this age waits for its host to receive the acts of other hosts. Links recover from a short
     /// outage quickly, so a young request waits less.
     pub fn catch_up_wait(&self, age: Duration, is_waiting: impl FnOnce() -> bool) -> Duration {
         match (self.timing, is_waiting()) {
             (Timing::Independent, _) | (Timing::Prompt, true) => Duration::ZERO,
             (Timing::Late, true) => age.clamp(self.late_wait_min, limits::LATE_ACT_WAIT),
             // Its retry may be queued behind it.
-            (Timing::Prompt, false) => age.min(REPORT_WAIT),
+            (Timing::Prompt, false) => age.min(limits::ACK_WAIT),
             (Timing::Late, false) => (age * 4).min(limits::ABANDONED_ACT_WAIT),
         }
-    }
-
-    /// How much of that time it waits in any case, to hear from the other hosts. A write is backdated unless its primary
-    /// has a new record from each. A waiting app could miss a backdated write, so its request waits longer.
-    pub(crate) fn report_wait(is_waiting: impl FnOnce() -> bool) -> Duration {
-        if is_waiting() { RECORD_WAIT } else { REPORT_WAIT }
     }
 
     /// The terms of the next attempt of a request of this age.
@@ -155,7 +140,10 @@ mod tests {
         let ages = [SECOND / 2, 2 * SECOND, 60 * SECOND];
         let waits = |attempts: Attempts| ages.map(|age| attempts.catch_up_wait(age, || true));
         assert_eq!(waits(Attempts::new(Timing::Late)), [SECOND / 2, 2 * SECOND, limits::LATE_ACT_WAIT]);
-        assert_eq!(waits(Attempts::of_timeline_item(Timing::Late)), [RECORD_WAIT, 2 * SECOND, limits::LATE_ACT_WAIT]);
+        assert_eq!(
+            waits(Attempts::of_timeline_item(Timing::Late)),
+            [SECOND * 3 / 2, 2 * SECOND, limits::LATE_ACT_WAIT]
+        );
         assert_eq!(waits(Attempts::of_timeline_item(Timing::Prompt)), [Duration::ZERO; 3]);
     }
 

@@ -1,10 +1,10 @@
-//! Sends an app's write as its [`Attempts`] decide, and waits for the host to catch up where they ask for that.
+//! Sends an app's write as its [attempts](crate::Attempts) decide, and waits for the host to catch up where they ask for that.
+
+use std::sync::atomic::Ordering;
 
 use tokio::time::{Instant, timeout};
 
 use crate::act::AppRequest;
-use crate::act_attempts::Attempts;
-use crate::barrier::Barrier;
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
@@ -22,12 +22,13 @@ impl Client {
         let mut attempts = act.attempts();
         let is_waiting = || act.sender.is_waiting();
         let wait = attempts.catch_up_wait(act.acted_at.elapsed(), is_waiting);
-        if !wait.is_zero() {
-            let delay = Attempts::report_wait(is_waiting);
-            let barrier = Barrier::HERE.after(delay).for_request_of(act.acted_at.elapsed());
-            // If a host is missing, the merge decides in the same way, but the app is not told of the conflict.
-            let _ = timeout(wait, Box::pin(self.wait_at(barrier))).await;
+        // If a host is missing, the merge decides in the same way, but the app is not told of the conflict.
+        if !wait.is_zero()
+            && let Ok(Ok(reached)) = timeout(wait, Box::pin(self.catch_up(act.acted_at.elapsed()))).await
+        {
+            act.has_caught_up.store(reached.is_complete(), Ordering::Relaxed);
         }
+
         loop {
             let sent = Instant::now();
             let now = self.time();
@@ -35,13 +36,16 @@ impl Client {
             let mut terms = attempts.terms(now, act.acted_at.elapsed(), is_waiting);
             terms.acted_at = terms.acted_at.map(|at| at.max(act.previous));
             terms.effect_at = terms.effect_at.map(|at| at.max(act.previous).max(date(act.effect_from)));
-            terms.read_at = terms.effect_at.map(|_| date(act.read_at));
+            if act.has_caught_up.load(Ordering::Relaxed) {
+                // The primary has every act that could conflict with this one, so it needs no earlier timestamp.
+                terms.effect_at = None;
+            }
             terms.follows = act.follows;
             terms.is_keyed = body.write_id().is_some_and(|id| act.has_made(id));
             terms.key_lifetime = act.key_lifetime().filter(|_| terms.is_keyed);
             let result = self.exchange(body.clone(), Some(terms), deadline).await;
             if let Err(ClientError::Refused(error)) = &result
-                && let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason()
+                && let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason
             {
                 if attempts.on_returned(reason, sent.elapsed(), is_waiting) && Instant::now() < deadline {
                     continue;

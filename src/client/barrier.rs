@@ -7,14 +7,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::id::{HostId, VersionVector};
 use gaggle_base::time::{Wall, micros};
-use gaggle_protocol::wire::client::{HostStatus, RequestBody};
-use gaggle_protocol::wire::v1::read::Question;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::wire::client::HostStatus;
 
 /// The longest wait, including the delay. Other servers give a request ten seconds.
 const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -36,8 +37,6 @@ enum Target {
 pub struct Barrier {
     target: Target,
     delay: Duration,
-    /// The age of the request, if the barrier waits for hosts that have gone down since about then.
-    age: Option<Duration>,
 }
 
 /// How far a barrier has come.
@@ -61,11 +60,16 @@ impl Reached {
     pub fn is_complete(&self) -> bool {
         self.missing().next().is_none()
     }
+
+    /// Whether more can arrive: a host is ahead, or one that is expected has not said what it holds.
+    fn awaits(&self, hosts: &[HostStatus], is_expected: impl Fn(&HostStatus) -> bool) -> bool {
+        !self.ahead.is_empty() || hosts.iter().any(|host| self.absent.contains(&host.name) && is_expected(host))
+    }
 }
 
 impl Barrier {
     /// Until the client's reads show the writes, whichever host serves them.
-    pub const HERE: Self = Self { target: Target::Session, delay: Duration::ZERO, age: None };
+    pub const HERE: Self = Self { target: Target::Session, delay: Duration::ZERO };
     /// [`Self::HERE`], including the writes of the last moment. A host that still counts as up after the delay has
     /// reported those.
     pub const CURRENT: Self = Self::HERE.after(Duration::from_secs(2));
@@ -81,18 +85,6 @@ impl Barrier {
     #[must_use]
     pub const fn after(self, delay: Duration) -> Self {
         Self { delay, ..self }
-    }
-
-    /// The same barrier for a request that an outage may have delayed. It also waits for the hosts that were up when the
-    /// request was made, and the caller limits the time.
-    pub(crate) const fn for_request_of(self, age: Duration) -> Self {
-        Self { age: Some(age), ..self }
-    }
-
-    /// Whether a host can be expected to say soon what it holds, given whether it is up and when it last reported.
-    fn expects(&self, host: Option<(bool, Wall)>, now: Wall) -> bool {
-        let since = now.0.saturating_sub(micros(LONG_SILENCE + self.age.unwrap_or_default()));
-        host.is_some_and(|(is_up, reported)| (is_up || self.age.is_some()) && reported.0 >= since)
     }
 
     /// Compares the target with the goals. `seen` is the session's vector.
@@ -121,39 +113,89 @@ impl Client {
     /// Waits at a barrier, and returns whose writes have arrived.
     #[doc(hidden)]
     pub async fn wait_at(&self, barrier: Barrier) -> Result<Reached, ClientError> {
-        let process = self.as_itself();
+        let process = self.as_process();
         let deadline = Instant::now() + WAIT_MAX;
-        let mut goals = BTreeMap::new();
         let mut hosts = process.status().await?.hosts;
         if let [only] = &hosts[..] {
             return Ok(Reached { hosts: [only.name].into(), ..Reached::default() });
         }
-        let now = self.time_in(Duration::ZERO);
-        let is_expected =
-            |host: &HostStatus| barrier.expects(host.report.as_ref().map(|one| (host.up, one.at.wall())), now);
-        if !barrier.delay.is_zero() && hosts.iter().filter(|host| host.up || is_expected(host)).count() > 1 {
+
+        if !barrier.delay.is_zero() && hosts.iter().filter(|host| host.up).count() > 1 {
             sleep(barrier.delay).await;
             hosts = process.status().await?.hosts;
         }
+
+        let since = self.time_before(LONG_SILENCE);
+        let mut goals = BTreeMap::new();
         loop {
             // A host reports no entries until it has a primary.
             for host in hosts.iter().filter(|host| host.up && host.serving.is_some()) {
                 goals.entry(host.name).or_insert_with(|| host.clone());
             }
             if barrier.target == Target::Session {
-                // Any response advances the session to what its host shows.
-                process.call(RequestBody::Ask(Question::Profiles(Vec::new())), self.deadline(), Some).await?;
+                process.advance_session().await?;
             }
+
             let reached = barrier.judge(&goals, &hosts, &self.token().vector);
-            let is_awaited = |host: &HostStatus| reached.absent.contains(&host.name) && is_expected(host);
-            let is_over = reached.ahead.is_empty() && !hosts.iter().any(is_awaited);
-            if is_over || (barrier.age.is_none() && Instant::now() >= deadline) {
+            let is_expected = |host: &HostStatus| host.up && has_reported(host, since);
+            if !reached.awaits(&hosts, is_expected) || Instant::now() >= deadline {
                 return Ok(reached);
             }
             sleep(PAUSE).await;
             hosts = process.status().await?.hosts;
         }
     }
+
+    /// Asks each host's primary what it holds now, and waits until the client's reads show all of that.
+    ///
+    /// It is for a request of this age, which an outage may have delayed. So it also waits for the hosts that have gone down
+    /// since about then, and the caller limits the time.
+    pub(crate) async fn catch_up(&self, age: Duration) -> Result<Reached, ClientError> {
+        let process = &self.as_process();
+        let since = self.time_before(LONG_SILENCE + age);
+        let mut goals = BTreeMap::new();
+        let mut asked = BTreeSet::new();
+        let mut responses = FuturesUnordered::new();
+        loop {
+            let hosts = process.status().await?.hosts;
+            for host in hosts.iter().filter(|host| host.up && !goals.contains_key(&host.name)) {
+                if let Some(primary) = host.serving
+                    && asked.insert(primary)
+                {
+                    responses.push(async move { (primary, process.status_at(primary).await) });
+                }
+            }
+
+            let next_check = Instant::now() + PAUSE;
+            while let Ok(Some((primary, status))) = timeout_at(next_check, responses.next()).await {
+                asked.remove(&primary);
+                // Only a primary knows all that its host holds.
+                let own = status.into_iter().flat_map(|status| status.hosts).find(|host| host.serving == Some(primary));
+                goals.extend(own.map(|host| (host.name, host)));
+            }
+            process.advance_session().await?;
+
+            let reached = Barrier::HERE.judge(&goals, &hosts, &self.token().vector);
+            if !reached.awaits(&hosts, |host| has_reported(host, since)) {
+                return Ok(reached);
+            }
+            sleep_until(next_check).await;
+        }
+    }
+
+    /// Advances the session to what its host shows, as any response does.
+    async fn advance_session(&self) -> Result<(), ClientError> {
+        self.profiles(Query::Profiles(Vec::new())).await.map(drop)
+    }
+
+    fn time_before(&self, span: Duration) -> Wall {
+        Wall(self.time_in(Duration::ZERO).0.saturating_sub(micros(span)))
+    }
+}
+
+/// Whether a host has reported since a time, and so can be expected to say soon what it holds.
+fn has_reported(host: &HostStatus, since: Wall) -> bool {
+    host.report.as_ref().is_some_and(|report| report.at.wall() >= since)
 }
 
 /// Whether one host has all entries of another, given each one's vector and count of entries. A heartbeat leaves origins
@@ -168,17 +210,41 @@ fn has_all(own: &VersionVector, own_count: u64, other: &VersionVector, other_cou
 mod tests {
     use super::*;
     use gaggle_base::id::{Origin, Seq};
+    use gaggle_base::time::Hlc;
+    use gaggle_protocol::wire::report::HostReport;
 
     #[test]
     fn only_a_host_that_has_reported_lately_is_waited_for() {
-        let now = Wall(1 << 50);
-        let expects = |barrier: Barrier, up, silent_seconds: u64| {
-            barrier.expects(Some((up, Wall(now.0 - silent_seconds * 1_000_000))), now)
+        let name = "a".parse().unwrap();
+        let awaits = |reported: Option<u64>| {
+            let report = reported.map(|at| HostReport {
+                host: name,
+                at: Hlc::at(Wall(at)),
+                wire: 0,
+                trimmed_before: Hlc::ZERO,
+                differing: Vec::new(),
+                health: Default::default(),
+            });
+            let host = HostStatus {
+                name,
+                up: false,
+                serving: None,
+                relaying: None,
+                directing: None,
+                epoch: Default::default(),
+                sessions: 0,
+                vector: VersionVector::new(),
+                digest: Default::default(),
+                entries: 0,
+                lag: 0,
+                disk_bytes: 0,
+                report,
+                processes: Vec::new(),
+            };
+            let reached = Reached { absent: [name].into(), ..Reached::default() };
+            reached.awaits(&[host], |host| has_reported(host, Wall(10_000_000)))
         };
-        assert_eq!([9, 11].map(|seconds| expects(Barrier::HERE, true, seconds)), [true, false]);
-        assert!(!expects(Barrier::HERE, false, 1));
-        let late = Barrier::HERE.for_request_of(Duration::from_secs(60));
-        assert_eq!([1, 69, 71].map(|seconds| expects(late, false, seconds)), [true, true, false]);
+        assert_eq!([Some(11_000_000), Some(9_000_000), None].map(awaits), [true, false, false]);
     }
 
     #[test]

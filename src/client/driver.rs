@@ -23,7 +23,6 @@ use crate::session::{
     CallId, ConnId, FeedKey, Input, Login, Output, Outputs, Session, SessionConfig, StreamId, Trouble, TroubleKind,
 };
 use crate::streams::{self, Connection, Dialing};
-use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::limits;
 use gaggle_base::time::{Now, micros};
@@ -243,11 +242,6 @@ impl Driver {
                 if let Input::Frame { frame: ServerFrame::Response { token, .. }, .. } = &input {
                     self.shared.compare_clocks(token.hlc.wall());
                 }
-                if let Input::Frame { conn, frame: ServerFrame::Hello { versions, .. } } = &input
-                    && let Some(task) = self.conns.get_mut(conn)
-                {
-                    task.may_multiplex = versions.knows(capability::MULTIPLEXING);
-                }
                 if let Input::ConnectFailed { conn, .. } | Input::Disconnected { conn, .. } = &input {
                     self.conns.remove(conn);
                 }
@@ -372,7 +366,7 @@ impl Driver {
         let stop = self.cancel.child_token();
         self.conns.insert(
             conn,
-            ConnTask { process, stop: stop.clone(), open: None, inboxes: Inboxes::default(), may_multiplex: false },
+            ConnTask { process, stop: stop.clone(), open: None, inboxes: Inboxes::default(), may_multiplex: true },
         );
         let dialing = Dialing {
             conn,

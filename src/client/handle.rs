@@ -27,7 +27,7 @@ use gaggle_protocol::wire::client::{ActTerms, RequestBody, Response};
 /// requests (probes, assignments, retried writes) always fit.
 const CALLS_MAX: usize = limits::CLIENT_REQUESTS_MAX - 128;
 
-/// A session with the cluster, in the version 1 protocol. New programs should use [`v2::Client`](crate::v2::Client).
+/// A session with the cluster.
 ///
 /// Clones share the session, which ends when the last one is dropped. [`Client::close`] ends it at once, and waits until
 /// the servers have been notified.
@@ -47,6 +47,8 @@ pub struct Client {
     pub(super) attached: Option<Arc<Attached>>,
     /// The process that gets its calls, in place of the one that the session would choose.
     pub(super) process: Option<ProcessId>,
+    /// Whether its queries ignore suspensions.
+    pub(super) reads_own_data: bool,
 }
 
 /// What the clones of a client share.
@@ -90,8 +92,15 @@ impl Client {
             checkpoints,
             version: AtomicU16::new(0),
         };
-        let client =
-            Self { session: Arc::new(session), key: None, is_process: false, act: None, attached: None, process: None };
+        let client = Self {
+            session: Arc::new(session),
+            key: None,
+            is_process: false,
+            act: None,
+            attached: None,
+            process: None,
+            reads_own_data: false,
+        };
         client.call(RequestBody::Assign, client.deadline(), |_| Some(())).await?;
         Ok(client)
     }
@@ -100,12 +109,44 @@ impl Client {
     /// processes of the cluster.
     #[must_use]
     pub fn on_behalf_of(&self, key: PublicKey) -> Self {
-        Self { key: Some(key), ..self.clone() }
+        Self { key: Some(key), reads_own_data: false, ..self.clone() }
     }
 
-    /// The same session with its own key.
-    pub(super) fn as_itself(&self) -> Self {
-        Self { key: None, ..self.clone() }
+    /// The same client, whose writes belong to this HTTP request, or to none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn acting(mut self, act: Option<Arc<AppRequest>>) -> Self {
+        self.act = act;
+        self
+    }
+
+    /// The same client, which asks for the accounts of each page, and collects them there.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn collecting(mut self, attached: Option<Arc<Attached>>) -> Self {
+        self.attached = attached;
+        self
+    }
+
+    /// The same session with its own key, outside any HTTP request.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_process(&self) -> Self {
+        Self { key: None, act: None, reads_own_data: false, ..self.clone() }
+    }
+
+    /// The same client, which reads only the user's own data, and reads it as if no account were suspended. Only for
+    /// gateways, which must not share its results among users.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_own_data(self) -> Self {
+        Self { reads_own_data: true, ..self }
+    }
+
+    /// The HTTP request that its writes belong to.
+    #[doc(hidden)]
+    pub fn act(&self) -> Option<&Arc<AppRequest>> {
+        self.act.as_ref()
     }
 
     /// Marks the session's key as that of a process. A primary that lacks its public key takes it for a user without an
@@ -201,7 +242,7 @@ impl Client {
         mut terms: Option<ActTerms>,
         deadline: Instant,
     ) -> Result<Response, ClientError> {
-        if !body.fits(gaggle_protocol::wire::VERSION, || self.token().vector.len()) {
+        if !body.fits(|| self.token().vector.len()) {
             return Err(ClientError::Invalid("the request is too large".to_owned()));
         }
         let permit = timeout_at(deadline, Arc::clone(&self.session.permits).acquire_owned()).await;

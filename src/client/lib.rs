@@ -1,7 +1,7 @@
 //! The client library: read and write a Gaggle cluster from any program.
 //!
 //! Depend on `gaggle-client` alone, or on `gaggle`, which offers this crate as `gaggle::client`. Start with
-//! [`v2::Client`], which speaks the current protocol:
+//! [`Client`]. The module [`v2`] has the types of posts, queries and writes:
 //!
 //! ```no_run
 //! use gaggle_client::v2::{Client, StreamEvent, StreamKind};
@@ -37,13 +37,13 @@
 //! file. Elsewhere, pass each one's address and public key as a [`ServerAddr`]. One live server is enough, and the client
 //! accepts it only if it proves that key.
 //!
-//! An [`Identity`] is the account's private key, so keep its file secret. [`login`](v2::Client::login) registers a name
+//! An [`Identity`] is the account's private key, so keep its file secret. [`login`](Client::login) registers a name
 //! for it on the first run, and confirms the name on later ones. Clones of a client share one session, and tasks may
 //! call them concurrently.
 //!
 //! # Writing
 //!
-//! [`v2::Client::write`] sends any [`v2::Operation`]: a post, a reply, an edit, a delete, a like or a change of the
+//! [`Client::write`] sends any [`v2::Operation`]: a post, a reply, an edit, a delete, a like or a change of the
 //! profile. The client repeats it at other servers until one responds, and it takes effect once. For that to hold across a
 //! restart of your program too, derive its [id](WriteRequest::id) from its cause.
 //!
@@ -67,7 +67,7 @@
 //!
 //! # Reading and streaming
 //!
-//! [`v2::Client::timeline`] reads the home timeline, an account, a thread, a hashtag or a search. You always see your own
+//! [`Client::timeline`] reads the home timeline, an account, a thread, a hashtag or a search. You always see your own
 //! writes, and never an older state than before, whichever server responds. Pass the [`Client::token`] to
 //! [`ClientOptions::token`], and this holds across sessions.
 //!
@@ -110,10 +110,8 @@
 //! | [`ClientError::OutcomeUnknown`] | Send the write again with the id in the error. |
 //! | [`ClientError::Invalid`] | Correct the argument or the options. |
 //!
-//! # The first protocol
-//!
-//! [`Client`], [`Feed`] and the other types for posts and queries on this page speak version 1, which has only public and
-//! unlisted posts. They keep working, but new programs should use [`v2`]. `examples/greeter.rs` is a complete bot.
+//! `examples/greeter.rs` is a complete bot. Later releases add fields and variants, so end a `match` with `_`, and create
+//! structs with their constructors.
 //!
 //! Items that this documentation hides belong to the server, and may change in any release.
 
@@ -127,20 +125,18 @@ mod barrier;
 mod code;
 mod driver;
 mod error;
-mod feed;
 mod handle;
 mod messages;
 mod multiplex;
+mod notices;
 mod options;
 mod password;
-mod read;
 // The session makes all decisions and does no I/O. The driver runs it on QUIC, and decides nothing.
 mod session;
 mod streams;
 #[cfg(test)]
 mod tests;
 pub mod v2;
-mod write;
 
 #[doc(hidden)]
 pub use act::{AppRequest, Sender};
@@ -152,18 +148,17 @@ pub use backend::{MemoryBackend, MemoryConnection};
 pub use barrier::{Barrier, Reached};
 pub use code::read_code;
 pub use error::ClientError;
-pub use feed::{Feed, Notices};
 pub use handle::Client;
+pub use notices::Notices;
 pub use options::{ClientOptions, ServerAddr, Standby};
 #[doc(hidden)]
 pub use password::{PASSWORD_CHARS_MAX, password_spellings};
 pub use password::{PASSWORD_CHARS_MIN, stretch_password};
-pub use read::{Account, TimelinePage, TimelineRequest};
 pub use session::Notice;
-pub use v2::{PageOf, WriteRequest};
+pub use v2::{Account, PageOf, WriteRequest};
 
 // The types that the methods above take and return.
-pub use gaggle_base::error::{Advice, ErrorCode, Refusal};
+pub use gaggle_base::error::{Advice, ErrorCode, Reason, Refusal};
 pub use gaggle_base::id::{HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 pub use gaggle_base::topology::AckLevel;
 pub use gaggle_net::certs::Keyring;
@@ -178,17 +173,6 @@ pub use gaggle_protocol::order::Timestamp;
 pub use gaggle_protocol::wire::client::{ClusterStatus, HostStatus, ProcessStatus, Written};
 pub use gaggle_protocol::wire::heartbeat::{Duty, Life};
 pub use gaggle_protocol::wire::report::{HostHealth, HostReport};
-pub use gaggle_protocol::wire::v1::read::{
-    Answer, FeedItem, LiveList, Notification, NotificationKind, PostDetails, PostList, Profile, Question, Related,
-    Relation, ShownPost,
-};
-pub use gaggle_protocol::wire::v1::setting::Setting;
-pub use gaggle_protocol::wire::v1::write::Exported;
-pub use gaggle_protocol::wire::v1::write::Payload;
-pub use gaggle_protocol::wire::v1::write::Post;
-pub use gaggle_protocol::wire::v1::write::Revision;
-pub use gaggle_protocol::wire::v1::write::WriteOp;
-pub use gaggle_protocol::wire::v1::write::{Set, Subject, Value};
 
 // For the gateway and the commands.
 #[doc(hidden)]

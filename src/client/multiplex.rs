@@ -119,7 +119,7 @@ mod tests {
     async fn a_full_inbox_ends_after_its_frames_and_affects_no_other() {
         let with = |count| {
             let post = PostId { author: UserId::NOBODY, request: "a".parse().unwrap() };
-            let events = vec![StreamEvent::new_deleted(post, Hlc(1), VersionVector::new()); count];
+            let events = vec![StreamEvent::Deleted { post, created: Hlc(1), cursor: VersionVector::new() }; count];
             FeedFrame::Events { events, cursor: VersionVector::new(), token: SessionToken::default() }
         };
         let frame = with(1);

@@ -53,6 +53,7 @@ use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, HostId, ProcessId, SessionToken};
 use gaggle_base::time::{Instant, Now};
 use gaggle_protocol::wire::client::{Assignment, FeedFrame, RequestBody, Response, ServerFrame};
+use gaggle_protocol::wire::previous;
 
 pub use io::Notice;
 pub(crate) use io::Output;
@@ -330,7 +331,11 @@ impl Session {
         }
     }
 
-    fn on_frame(&mut self, id: ConnId, frame: ServerFrame) {
+    fn on_frame(&mut self, id: ConnId, mut frame: ServerFrame) {
+        if self.cx.is_previous(id) {
+            previous::add_reason(&mut frame);
+        }
+
         let at = self.cx.at;
         let Some(process) = self.cx.process(id) else { return };
         self.cx.connections.on_heard(at, id);
@@ -550,7 +555,7 @@ impl Session {
         self.cx.connections.on_heard(self.cx.at, id);
         let (events, cursor, token) = match frame {
             FeedFrame::Events { events, cursor, token } => (events, cursor, token),
-            FeedFrame::Items { items, cursor, token } => (items.into_iter().map(Into::into).collect(), cursor, token),
+            FeedFrame::Retired(never) => match never {},
             FeedFrame::Ended(refusal) => return self.on_feed_ended(key, id, refusal),
         };
         self.seen.merge(&token);

@@ -1,5 +1,8 @@
 //! Tests of the client against small scripted servers, over real QUIC.
 
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::response::PostView;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,11 +19,12 @@ use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, NodeEndpoint};
 use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::query::{Query, StreamKind};
+use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 use gaggle_protocol::wire::Versions;
 use gaggle_protocol::wire::client::{
     AssignedHost, AssignedProcess, Assignment, ClientFrame, FeedFrame, RequestBody, Response, ServerFrame,
 };
-use gaggle_protocol::wire::v1::read::{Answer, FeedItem, LiveList, Question};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 const SLOW: Duration = Duration::from_millis(100);
@@ -37,8 +41,8 @@ fn vector(seq: u64) -> VersionVector {
     [(origin(), Seq(seq))].into_iter().collect()
 }
 
-fn shown(seq: u64) -> ShownPost {
-    ShownPost {
+fn shown(seq: u64) -> PostView {
+    PostView {
         id: format!("p{seq}").parse().unwrap(),
         author: "bob".into(),
         timestamp: Timestamp { hlc: Hlc(seq), origin: origin() },
@@ -74,24 +78,23 @@ impl World {
 
     fn answer(&self, body: RequestBody) -> Response {
         match body {
-            RequestBody::Execute { .. }
-            | RequestBody::Replay { .. }
-            | RequestBody::Perform { .. }
-            | RequestBody::Query(_)
+            RequestBody::Perform { .. }
+            | RequestBody::PreviousWrite(_)
+            | RequestBody::PreviousQuery(_)
             | RequestBody::Unsupported => {
-                panic!("the version 1 client sent {body:?}")
+                panic!("the client sent {body:?}")
             }
-            RequestBody::Write { id, .. } | RequestBody::Import { id, .. } => {
+            RequestBody::Execute { id, .. } | RequestBody::Replay { id, .. } => {
                 let entry = EntryId { origin: origin(), seq: Seq(self.write(id)) };
                 let user = UserId([0; 16]);
                 let accepted = Accepted { entry, hlc: Hlc(1), user, name: "ann".into() };
                 Response::Written(Written { accepted, copies: 2, ack: AckLevel::Peer, host: host("h") })
             }
-            RequestBody::Ask(Question::List { after, .. }) => {
+            RequestBody::Query(Query::Names { after, .. }) => {
                 let (name, next) = if after.is_empty() { ("ann", Some("ann")) } else { ("bob", None) };
-                Response::Answer(Answer::Names { names: vec![name.into()], next: next.map(str::to_owned) })
+                Response::Queried(QueryResponse::Names { names: vec![name.into()], next: next.map(str::to_owned) })
             }
-            RequestBody::Ask(Question::Timeline { limit, since, before, .. }) => {
+            RequestBody::Query(Query::Posts(PostsQuery { limit, since, before, .. })) => {
                 // As in the real service, `more` means that the response's size limit cut the result short.
                 let all = self.posts.load(Ordering::Relaxed);
                 let page = if self.is_slow.load(Ordering::Relaxed) { 1 } else { limits::ANSWER_POSTS_MAX };
@@ -103,10 +106,10 @@ impl World {
                 let more = rest && end - begin < u64::from(limit);
                 let posts = (begin + 1..=end).map(shown).collect();
                 let cursor = vector(if since.is_some() { end } else { all });
-                Response::Answer(Answer::Posts { posts, more, cursor })
+                Response::Queried(QueryResponse::Posts { posts, more, cursor, accounts: None })
             }
             RequestBody::Assign => Response::Assigned(self.assignment.lock().unwrap().clone().unwrap()),
-            RequestBody::Status | RequestBody::Health | RequestBody::Drain { .. } | RequestBody::Ask(_) => {
+            RequestBody::Status | RequestBody::Health | RequestBody::Drain { .. } | RequestBody::Query(_) => {
                 Response::Draining
             }
         }
@@ -167,15 +170,15 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
                     ClientFrame::Hello { .. } => {
                         ServerFrame::Hello { versions: Versions::OURS, process: id, host: host("h") }
                     }
-                    ClientFrame::Subscribe { .. } | ClientFrame::Multiplex | ClientFrame::Act(..) => {
-                        panic!("the version 1 client sent {frame:?}")
+                    ClientFrame::Retired(_) | ClientFrame::Multiplex | ClientFrame::Act(..) => {
+                        panic!("the client sent {frame:?}")
                     }
                     ClientFrame::Request(request) => {
                         if world.is_slow.load(Ordering::Relaxed) && request.body != RequestBody::PROBE {
                             tokio::time::sleep(SLOW).await;
                         }
-                        let revokes = WriteOp::revoke_device(UserId([0; 16]));
-                        let is_retry = matches!(&request.body, RequestBody::Write { op, .. } if *op == revokes);
+                        let revokes = Operation::revoke_device(UserId([0; 16]));
+                        let is_retry = matches!(&request.body, RequestBody::Execute { op, .. } if *op == revokes);
                         let revoked = Refusal::new(ErrorCode::NotRegistered, "this device was revoked");
                         let result = if is_retry { Err(revoked) } else { Ok(world.answer(request.body)) };
                         let count = u64::try_from(world.writes.lock().unwrap().len()).unwrap();
@@ -183,14 +186,14 @@ async fn serve(id: ProcessId, link: Link, world: Arc<World>, tasks: Tracker) {
                         let token = SessionToken { vector: vector(count), hlc };
                         ServerFrame::Response { number: request.number, token, result }
                     }
-                    ClientFrame::Follow { since, .. } => {
+                    ClientFrame::Subscribe { since, .. } => {
                         let mut sent = since.get(origin()).0;
                         loop {
                             while sent < world.posts.load(Ordering::Relaxed) {
                                 sent += 1;
                                 let token = SessionToken { vector: vector(sent), hlc: Hlc(1) };
-                                let frame = FeedFrame::Items {
-                                    items: vec![FeedItem::Post(shown(sent))],
+                                let frame = FeedFrame::Events {
+                                    events: vec![StreamEvent::Post(shown(sent))],
                                     cursor: vector(sent),
                                     token,
                                 };
@@ -264,7 +267,7 @@ async fn the_timeout_applies_to_each_page_of_a_long_list() {
     server.end();
 }
 
-async fn next_seq(feed: &mut Feed) -> Seq {
+async fn next_seq(feed: &mut crate::v2::Stream) -> Seq {
     timeout(TIMEOUT, feed.next()).await.unwrap().unwrap().unwrap().into_post().unwrap().seq
 }
 
@@ -279,7 +282,7 @@ async fn fail_over(standby: Standby, fail: fn(&Server)) {
     let options = options(&[&first, &second]).standby(standby);
     let client = Arc::new(Client::connect(options).await.unwrap());
     let mut notices = client.notices();
-    let mut feed = client.follow(LiveList::Home, VersionVector::new()).await;
+    let mut feed = client.subscribe(StreamKind::Home, VersionVector::new()).await;
     for seq in 1..=50 {
         assert_eq!(next_seq(&mut feed).await, Seq(seq));
     }
@@ -327,7 +330,7 @@ async fn unread_feeds_do_not_block_other_feeds() {
     let client = Client::connect(options(&[&server])).await.unwrap();
     let mut feeds = Vec::new();
     for _ in 0..limits::CLIENT_FEEDS_MAX {
-        feeds.push(client.follow(LiveList::Home, VersionVector::new()).await);
+        feeds.push(client.subscribe(StreamKind::Home, VersionVector::new()).await);
     }
     // The unread feeds have filled the window by the time that the last one is read. They must still resume later.
     for place in [feeds.len() - 1, 0] {
@@ -379,7 +382,7 @@ async fn a_feed_resumes_after_all_server_keys_are_replaced() {
     assign(&world, &first, &[&first, &second], 1);
     let options = ClientOptions::from_topology(&file).unwrap().identity(Identity::generate().unwrap());
     let client = Client::connect(options).await.unwrap();
-    let mut feed = client.follow(LiveList::Home, VersionVector::new()).await;
+    let mut feed = client.subscribe(StreamKind::Home, VersionVector::new()).await;
     world.posts.store(1, Ordering::Relaxed);
     assert_eq!(next_seq(&mut feed).await, Seq(1));
 

@@ -1,12 +1,13 @@
 //! Lists of blocked domains, as Mastodon's CSV, GoToSocial's JSON, or one domain per line.
 
-use csv::{ReaderBuilder, StringRecord, Trim};
+use csv::StringRecord;
 use serde_json::Value;
 
 use crate::discovery::parse_domain;
 use crate::html;
 use crate::limits::DESCRIPTION_CHARS_MAX;
-use gaggle_base::convert::spreadsheet::{self, DELIMITERS, title};
+use gaggle_base::convert::spreadsheet::{self, title};
+use gaggle_base::convert::text::BYTE_ORDER_MARK;
 
 /// The columns, in the order of a file without a header.
 const COLUMNS: [&str; 6] = ["domain", "severity", "reject_media", "reject_reports", "public_comment", "obfuscate"];
@@ -105,15 +106,13 @@ impl DomainList {
 }
 
 /// Parses a list. A header may reorder or omit columns; other lines that start with `#` are comments.
-pub fn parse(bytes: &[u8]) -> DomainList {
-    let text = String::from_utf8_lossy(bytes);
-    let text = text.trim_start_matches('\u{feff}');
+pub fn parse(text: &str) -> DomainList {
+    // A browser keeps the mark when it sends a file's text as a field.
+    let text = text.trim_start_matches(BYTE_ORDER_MARK);
     if let Ok(Value::Array(items)) = serde_json::from_str(text) {
         return of_json(&items);
     }
-    // Of equally good delimiters, the last one wins.
-    let lists = DELIMITERS.into_iter().rev().map(|delimiter| of_table(text, delimiter));
-    lists.max_by_key(|list| list.blocks.len()).unwrap_or_default()
+    of_table(&spreadsheet::rows(text, |rows| of_table(rows).blocks.len()))
 }
 
 fn of_json(items: &[Value]) -> DomainList {
@@ -132,25 +131,22 @@ fn of_json(items: &[Value]) -> DomainList {
     list
 }
 
-fn of_table(text: &str, delimiter: u8) -> DomainList {
-    let mut reader = ReaderBuilder::new();
-    reader.has_headers(false).flexible(true).trim(Trim::All).delimiter(delimiter);
+fn of_table(rows: &[StringRecord]) -> DomainList {
     let known = COLUMNS.map(title);
     let mut list = DomainList::default();
     let mut header = None;
-    // With valid UTF-8 in memory and rows of any length, the reader has no errors.
-    for row in reader.from_reader(text.as_bytes()).records().flatten() {
+    for row in rows {
         let line = row.as_slice();
         // A file that joins several lists has further headers. One title is not enough for those.
         let titles_min = if header.is_none() && list.blocks.is_empty() { 1 } else { 2 };
-        if is_header(&row) && row.iter().filter(|cell| known.contains(&title(cell))).count() >= titles_min {
+        if is_header(row) && row.iter().filter(|cell| known.contains(&title(cell))).count() >= titles_min {
             let unknown = row.iter().filter(|cell| !cell.is_empty() && !known.contains(&title(cell)));
             list.ignored_columns = unknown.map(|cell| html::line(cell, DESCRIPTION_CHARS_MAX)).collect();
             header = Some(Vec::from_iter(row.iter().map(title)));
-        } else if header.is_none() && list.blocks.is_empty() && is_title(&row) {
+        } else if header.is_none() && list.blocks.is_empty() && is_title(row) {
             list.push(Err(Skipped { domain: html::line(line, DESCRIPTION_CHARS_MAX), reason: SkipReason::Title }));
-        } else if !line.is_empty() && !line.starts_with('#') && !line.starts_with("sep=") {
-            list.push(block(&row, header.as_deref().unwrap_or(&known)));
+        } else if !line.starts_with('#') {
+            list.push(block(row, header.as_deref().unwrap_or(&known)));
         }
     }
     list
@@ -220,14 +216,14 @@ mod tests {
     use super::*;
 
     fn summary(text: &str) -> Vec<(String, Severity)> {
-        parse(text.as_bytes()).blocks.into_iter().map(|block| (block.domain, block.severity)).collect()
+        parse(&text).blocks.into_iter().map(|block| (block.domain, block.severity)).collect()
     }
 
     #[test]
     fn an_export_round_trips() {
         let text = "#domain,#severity,#reject_media,#reject_reports,#public_comment,#obfuscate\n\
                     a.example,silence,true,false,\"spam, \"\"ads\"\"\nand more\",false\nb.example,noop,false,true,,true\n";
-        let list = parse(text.as_bytes());
+        let list = parse(&text);
         assert_eq!(list.blocks[0].public_comment, "spam, \"ads\"\nand more");
         assert_eq!((write(&list.blocks).as_str(), list.skipped), (text, vec![]));
     }
@@ -245,7 +241,7 @@ mod tests {
         let [a, b] = ["a", "b"].map(|name| format!("{name}.example,silence,true,false,loud,false\n"));
         for row in ["domain,suspend,false,false,,false\n", "domain\n"] {
             for parts in [[header, &a, row, &b], [header, row, &a, &b], ["", &a, row, &b]] {
-                let list = parse(parts.concat().as_bytes());
+                let list = parse(&parts.concat());
                 assert_eq!(write(&list.blocks), [header, &a, &b].concat());
                 assert_eq!((list.skipped.len(), list.ignored_columns.len()), (1, 0));
             }
@@ -255,7 +251,7 @@ mod tests {
 
     #[test]
     fn unusable_rows_are_reported() {
-        let list = parse(b"ba*.example\nnot a domain\nc.example,ban\nd.example");
+        let list = parse("ba*.example\nnot a domain\nc.example,ban\nd.example");
         let reasons: Vec<_> = list.skipped.iter().map(|row| (row.domain.as_str(), row.reason)).collect();
         let expected = [
             ("ba*.example", SkipReason::Obfuscated),
@@ -267,18 +263,18 @@ mod tests {
 
     #[test]
     fn a_list_is_the_same_however_it_was_saved() {
-        let expected = parse(b"ads.example,silence,true").blocks;
+        let expected = parse("ads.example,silence,true").blocks;
         for text in [
             "sep=;\n#domain;#severity;#reject_media\nads.example;silence;WAHR\n;;\n",
             "Online\n\nDomain\tSeverity\tReject media\nads.example\tSilence\tyes\n",
             "Online,,\n*.ads.example,limit,1",
             r#"[{"domain": "ads.example", "severity": "silence", "reject_media": true, "comment": null}]"#,
         ] {
-            assert_eq!(parse(text.as_bytes()).blocks, expected, "{text}");
+            assert_eq!(parse(&text).blocks, expected, "{text}");
         }
-        assert_eq!(parse(b"domain,No pictures\na.example,true").ignored_columns, ["No pictures"]);
+        assert_eq!(parse("domain,No pictures\na.example,true").ignored_columns, ["No pictures"]);
         for useless in ["*.org", "{\"domains\": 3}", "[7]", "<html>"] {
-            assert!(parse(useless.as_bytes()).problem().is_some(), "{useless}");
+            assert!(parse(useless).problem().is_some(), "{useless}");
         }
     }
 }

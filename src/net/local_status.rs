@@ -11,7 +11,6 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 
-use gaggle_base::build;
 use gaggle_base::id::ProcessId;
 use gaggle_base::steady::SteadyTime;
 use gaggle_protocol::wire::events::Event;
@@ -160,15 +159,15 @@ impl Parts {
         let current = |(at, report): &(Instant, GatewayReport)| {
             if at.elapsed() < GATEWAY_SILENCE { report.clone() } else { stuck() }
         };
-        build!(ProcessReport {
+        ProcessReport {
             gateway: self.gateway.as_ref().map(current),
             alarms: self.alarms.values().flatten().cloned().collect(),
-            gauges: self.gauges.iter().map(|(name, value)| Gauge::from_parts((*name).to_owned(), *value)).collect(),
+            gauges: self.gauges.iter().map(|(name, value)| Gauge { name: (*name).to_owned(), value: *value }).collect(),
             floating_clients: self.floating_clients.clone(),
             version: Some(crate::version::get().to_owned()),
             ipv6: self.ipv6,
             ..ProcessReport::from_parts(process)
-        })
+        }
     }
 
     /// When the report changes by itself, unless the gateway confirms its state before.

@@ -20,7 +20,6 @@ use tokio::time::timeout;
 use super::accept::{Decision, Load, Source, decide};
 use super::endpoint::connect;
 use super::*;
-use gaggle_base::build;
 use gaggle_base::id::{ProcessId, PublicKey};
 use gaggle_base::limits;
 use gaggle_protocol::wire::frame::{self, FrameError};
@@ -241,7 +240,7 @@ async fn pulses_arrive_with_their_own_connection() {
     for number in [1, 2] {
         let dialed = a.dial_peer(addr, key).await.unwrap();
         let taken = accept(&b).await;
-        let pulse = build!(Pulse { is_quiet: true, ..Pulse::from_parts(number) });
+        let pulse = Pulse { is_quiet: true, ..Pulse::from_parts(number) };
         let pulses = b.pulses(&taken).unwrap();
         ends.push((a.pulse_sender(&dialed).unwrap(), pulse, pulses, taken));
     }

@@ -28,12 +28,12 @@ pub fn disclosure(url: &str) -> String {
 
 /// The base of the site's URIs, once a gateway has pinned it. The same record holds the site's private key.
 pub(crate) async fn pinned_url(client: &Client) -> Result<Option<String>, Error> {
-    Ok(client.values_if_supported::<FederationSite>().await?.pop().map(|site| site.url))
+    Ok(client.values::<FederationSite>().await?.pop().map(|site| site.url))
 }
 
 /// The domain in the site's handles, once a gateway has pinned it.
 pub(crate) async fn pinned_handle_domain(client: &Client) -> Result<Option<String>, Error> {
-    let site = client.values_if_supported::<FederationSite>().await?.pop();
+    let site = client.values::<FederationSite>().await?.pop();
     Ok(site.map(|site| handle_domain(&site.url, site.handle_domain.as_deref())))
 }
 
@@ -91,7 +91,7 @@ impl Status {
             Some(_) if is_federating => State::Ready,
             Some(_) => State::Starting,
         };
-        let mut servers = client.values_if_supported::<ServerStatus>().await?;
+        let mut servers = client.values::<ServerStatus>().await?;
         servers.sort_by(|one, other| one.origin.cmp(&other.origin));
         Ok(Self { state, pinned_url, outbox, delayed, servers, rules: Rules::read(layers, client).await? })
     }
@@ -138,7 +138,7 @@ pub struct Imported {
 impl Rules {
     /// Reads the rules. `client` must have an operator's key.
     pub async fn read(layers: &Layers, client: &Client) -> Result<Self, Error> {
-        let rules = client.values_if_supported::<DomainRule>().await?.into_iter();
+        let rules = client.values::<DomainRule>().await?.into_iter();
         let by_domain = rules.map(|rule| (rule.domain.clone(), rule)).collect();
         // The key counts even while federation is off, so that the list can be prepared.
         let mode = layers.shown(Key::find("federation.allow_list")?, &layers.resolve("").map_err(SettingError::from)?);
@@ -191,7 +191,7 @@ impl Rules {
 
     /// Adds the rules of a block list. It weakens none, and leaves allowed domains alone.
     pub async fn import(&self, client: &Client, list: &str) -> Result<Imported, Error> {
-        let list = domain_list::parse(list.as_bytes());
+        let list = domain_list::parse(list);
         if let Some(problem) = list.problem() {
             return Err(Error::invalid(problem));
         }

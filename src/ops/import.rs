@@ -46,22 +46,10 @@ pub struct Summary {
     pub absent_files: u64,
     /// Media files that fewer hosts stored than the cluster asks for.
     pub under_replicated_files: u64,
-    pub kept_times: KeptTimes,
     /// Why the last skipped line was skipped.
     pub skipped: Option<ErrorCode>,
     /// The invalid line that ended the import early. All lines before it were processed.
     pub invalid: Option<Error>,
-}
-
-/// Which lines keep their times. That depends on the cluster version.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum KeptTimes {
-    /// No response has shown it yet.
-    #[default]
-    Unknown,
-    All,
-    Posts,
-    None,
 }
 
 /// What happened to one line.
@@ -113,14 +101,12 @@ impl Importer<'_> {
         // The highest line version that the cluster has accepted. Later lines must not overtake one that waits for an upgrade.
         let mut accepted = 1;
         while is_input_open || !in_flight.is_empty() || next.is_some() {
-            let kept = summary.kept_times;
-            let may_wait = |sent: &Request| sent.version > accepted || (sent.dated.is_some() && kept != KeptTimes::All);
+            let may_wait = |sent: &Request| sent.version > accepted;
             let is_held_up = in_flight.back().is_some_and(|last: &InFlight| may_wait(&last.request));
-            if let Some((number, claims, mut request)) =
+            if let Some((number, claims, request)) =
                 next.take_if(|(_, claims, _)| !is_held_up && !claimed.blocks(claims))
             {
                 claimed.add(claims);
-                drop_time(&mut request, kept);
                 in_flight.push_back(self.send(number, request));
             }
             tokio::select! {
@@ -159,18 +145,10 @@ impl Importer<'_> {
             _ => "fix the line and import the file again",
         };
         let line = Line::parse(text).or_else(|error| Line::parse(&respelled(text).ok_or(error)?));
-        let mut request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
+        let request = line.and_then(Line::request).map_err(|reason| Error::invalid(reason).hint(hint))?;
         self.check_name(&request, &mut known.names).await?;
         if request.dated.as_ref().is_some_and(|dated| dated.is_pending.is_some()) {
             self.client.require(capability::ONE_AUDIENCE).await?;
-        }
-        // A cluster that is too old for a calendar would reject these fields.
-        if let Some(dated) =
-            request.dated.as_mut().filter(|dated| dated.post_created.is_some() || dated.post_restriction.is_some())
-            && !self.client.supports(capability::CALENDAR).await?
-        {
-            dated.post_created = None;
-            dated.post_restriction = None;
         }
         for file in request.files() {
             match if let Some(media) = &self.media { media.push(&file).await? } else { Pushed::Absent } {
@@ -208,23 +186,12 @@ impl Importer<'_> {
     /// overtaken a line that it depends on.
     async fn finish(
         &self,
-        InFlight { number, mut request, .. }: InFlight,
+        InFlight { number, request, .. }: InFlight,
         mut response: Result<Outcome, ClientError>,
         summary: &mut Summary,
     ) -> Result<(), Error> {
-        if request.dated.is_some() && response.is_ok() {
-            summary.kept_times = KeptTimes::All;
-        }
         if !matches!(response, Ok(Outcome::Imported | Outcome::UnderReplicated)) {
-            // An older cluster rejects a line with its time.
-            let fewer = if request.dated.is_some() { KeptTimes::Posts } else { KeptTimes::None };
-            let is_undated = matches!(&response, Err(ClientError::Refused(error)) if error.code.may_need_upgrade())
-                && summary.kept_times != KeptTimes::All
-                && drop_time(&mut request, fewer);
             response = self.send(number, request).response.await?;
-            if is_undated && response.is_ok() {
-                summary.kept_times = fewer;
-            }
         }
         match response {
             Ok(Outcome::Imported) => summary.imported += 1,
@@ -241,15 +208,6 @@ impl Importer<'_> {
             Err(error) => return Err(Error::from(error).at_line(number)),
         }
         Ok(())
-    }
-}
-
-/// Removes a request's original time, unless it is among those that are kept. Returns whether it removed one.
-fn drop_time(request: &mut Request, kept: KeptTimes) -> bool {
-    match (kept, &mut request.op) {
-        (KeptTimes::Unknown | KeptTimes::All, _) => false,
-        (KeptTimes::None, Operation::Post(post)) => post.created.take().is_some(),
-        (KeptTimes::Posts | KeptTimes::None, _) => request.dated.take().is_some(),
     }
 }
 

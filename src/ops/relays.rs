@@ -9,7 +9,7 @@ use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of}
 
 /// The subscriptions, sorted by URL.
 pub async fn list(client: &Client) -> Result<Vec<Relay>, Error> {
-    let mut relays = client.values_if_supported::<Relay>().await?;
+    let mut relays = client.values::<Relay>().await?;
     relays.retain(|relay| relay.state != RelayState::Removed);
     relays.sort_by(|one, other| one.url.cmp(&other.url));
     Ok(relays)

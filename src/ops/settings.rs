@@ -16,7 +16,7 @@ use gaggle_base::topology::BackupConfig;
 use gaggle_base::topology::shared::{Change, Key, Layers, Resolved, Setting, SettingError};
 use gaggle_base::topology::{BackupTarget, BucketConfig};
 use gaggle_client::v2::Client;
-use gaggle_client::{ClientError, ClusterHealth, ErrorCode, Life};
+use gaggle_client::{ClusterHealth, Life};
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::{Storage, disk};
 use gaggle_node::runtime::{HostPlace, count_expiring, hosts_here, store_bytes};
@@ -24,8 +24,6 @@ use gaggle_node::settings::{Loss, REVISION_GAUGE, local, records};
 
 /// How long a read waits for the cluster, before this machine's copy is shown.
 const READ_WAIT: Duration = Duration::from_secs(2);
-/// How long a change waits for a cluster that has just started to agree on its version.
-const VERSION_WAIT: Duration = Duration::from_secs(10);
 /// How long a change waits for the running processes to apply it.
 const APPLY_WAIT: Duration = Duration::from_secs(30);
 /// The pause between two attempts.
@@ -291,13 +289,7 @@ impl<'a> Proposal<'a> {
         let processes = client.status().await?.hosts.into_iter().filter(|host| host.up).flat_map(|host| host.processes);
         let mut pending: Vec<ProcessId> = processes.filter(|one| one.life == Life::Up).map(|one| one.id).collect();
         let started = now();
-        while let Err(error) = records::store(client, &self.settings, None).await {
-            let is_early = matches!(&error, ClientError::Refused(error) if error.code == ErrorCode::NeedsUpgrade);
-            if !is_early || started.elapsed() > VERSION_WAIT {
-                return Err(error.into());
-            }
-            tokio::time::sleep(POLL).await;
-        }
+        records::store(client, &self.settings, None).await?;
         let revision = self.layers.copy.revision();
         while !pending.is_empty() && started.elapsed() < APPLY_WAIT {
             tokio::time::sleep(POLL).await;

@@ -21,7 +21,7 @@ pub async fn store(
     let failed = |error| Error::failed(format!("{}: {error}", path.display()));
     let content = File::open(path).and_then(|file| disk::content_of(&file)).map_err(failed)?;
     fs::rename(path, path.with_file_name(content.hash.to_string())).map_err(failed)?;
-    let file = FileRef::from_parts(content.hash, content.bytes, content_type.to_owned());
+    let file = FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() };
     match MediaFolder::new(topology, path.with_file_name(""))?.push(&file).await? {
         Pushed::Replicated => {}
         Pushed::UnderReplicated => {

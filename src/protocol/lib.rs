@@ -6,6 +6,7 @@
 //!
 //! This crate is internal. Programs use it through `gaggle` or `gaggle-client`.
 
+#[expect(missing_docs, reason = "each takes the fields of its type")]
 mod constructors;
 #[expect(missing_docs, reason = "public only for the other members of the workspace")]
 pub mod model;
@@ -15,13 +16,3 @@ pub mod planner;
 pub mod reads;
 pub mod rejection;
 pub mod wire;
-
-/// The last arm of a `match` that names every variant of one of this crate's enums.
-///
-/// They are `#[non_exhaustive]` for programs, so Rust demands that arm of the engine too. Clippy reports a variant that
-/// reaches it.
-#[cold]
-#[track_caller]
-pub fn unknown_variant() -> ! {
-    unreachable!("the engine is built with the protocol, and knows all its variants")
-}

@@ -16,7 +16,6 @@ pub struct Timestamp {
 
 impl Timestamp {
     /// A timestamp that is not after any other with this clock value: no host's name sorts before `-`.
-    #[doc(hidden)]
     pub fn first_of(hlc: Hlc) -> Option<Self> {
         Some(Self { hlc, origin: Origin { host: "-".parse().ok()?, incarnation: 0 } })
     }

@@ -6,6 +6,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
+use gaggle_base::error::Reason;
 use gaggle_client::{ClientError, ErrorCode};
 
 /// An error response.
@@ -191,6 +192,11 @@ impl ApiError {
         body.to_string()
     }
 
+    /// The cluster's reason for it, if it has one.
+    pub fn reason(&self) -> Option<Reason> {
+        Reason::named(self.reason?)
+    }
+
     /// The message for the user.
     pub fn message(&self) -> &str {
         &self.message
@@ -223,7 +229,7 @@ impl From<ClientError> for ApiError {
             }
             _ => StatusCode::UNPROCESSABLE_ENTITY,
         };
-        Self::new(status, error.message)
+        Self { reason: error.reason.map(Reason::name), ..Self::new(status, error.message) }
     }
 }
 

@@ -29,7 +29,6 @@
 
 #![expect(missing_docs, reason = "public only for the other members of the workspace")]
 
-pub mod compat;
 pub mod entities;
 pub mod error;
 pub mod federation;

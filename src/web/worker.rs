@@ -28,8 +28,6 @@ pub(crate) type Step = Result<Duration, Retry>;
 pub(crate) trait Worker: Send + Sized + 'static {
     /// What it does, in words that follow "cannot".
     const TASK: &str;
-    /// The capability that it waits for.
-    const NEEDS: u16 = 0;
 
     fn step(&mut self, gateway: &Arc<Gateway>) -> impl Future<Output = Step> + Send;
 
@@ -40,18 +38,14 @@ pub(crate) trait Worker: Send + Sized + 'static {
 
     /// Makes steps until it is dropped.
     fn run(mut self, gateway: &Arc<Gateway>) -> BoxFuture<'static, ()> {
-        let client = gateway.client();
         let gateway = Arc::clone(gateway);
         Box::pin(async move {
-            while !client.supports(Self::NEEDS).await.unwrap_or(false) {
-                sleep(PAUSE).await;
-            }
             let mut failures = None;
             loop {
                 let step = watched(Self::TASK, Box::pin(self.step(&gateway)), &mut failures).await;
                 match &step {
                     // A gateway without a primary has an alarm of its own.
-                    Err(Retry { error, .. }) if client.served_by().is_some() => {
+                    Err(Retry { error, .. }) if gateway.client().served_by().is_some() => {
                         failures.get_or_insert_with(|| Failures::begin(Self::TASK, error)).add(error);
                     }
                     Err(_) | Ok(_) => failures = None,

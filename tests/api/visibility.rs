@@ -474,13 +474,14 @@ fn check_released_features(ann: &App, bob: &App) {
     check_permanent_ids(ann, bob);
 }
 
-/// Only the gateway's process is upgraded. `GAGGLE_IT_OLD` names a released binary for the others; without it they are this
-/// one, limited to version 3.
+/// Only the gateway's process is upgraded. `GAGGLE_IT_OLD` names the last release's binary for the others; without it they
+/// are this one, limited to that release's version.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: starts ten processes"]
 async fn a_new_gateway_works_with_old_processes() {
     let cluster = Cluster::prepare(Ups::One);
-    let limited = ["env", "GAGGLE_WIRE=3", binary()].map(String::from).to_vec();
+    let wire = format!("GAGGLE_WIRE={}", gaggle_base::capability::VERSION_OLDEST);
+    let limited = ["env", &wire, binary()].map(String::from).to_vec();
     let old = std::env::var("GAGGLE_IT_OLD").map_or(limited, |old| vec![old]);
     let new = [binary().to_owned()];
     let _nodes = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"].map(|id| {
@@ -490,15 +491,8 @@ async fn a_new_gateway_works_with_old_processes() {
     tokio::task::block_in_place(|| {
         let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.gateways()[0].clone()], name));
         check_released_features(&ann, &bob);
-        crate::routes::check_fallbacks(&ann, &bob);
-        for (method, path, body) in [
-            ("POST", "/api/v1/statuses", json!({"status": "secret", "visibility": "private"})),
-            ("POST", "/api/v1/statuses", json!({"status": "@bob secret", "visibility": "direct"})),
-            ("PATCH", UPDATE, json!({"locked": true})),
-            ("PATCH", UPDATE, json!({"source": {"privacy": "private"}})),
-        ] {
-            assert_eq!(ann.ask(method, path, &body.to_string()).0, 422, "{body}");
-        }
+        let narrow = json!({"status": "secret", "visibility": "private", "members_only": true});
+        assert_eq!(ann.ask("POST", "/api/v1/statuses", &narrow.to_string()).0, 422);
         assert!(!ann.get("/api/v1/timelines/home").to_string().contains("secret"));
     });
 }

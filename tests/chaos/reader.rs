@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use gaggle::client::{Client, ClientError, ClientOptions, Identity, ShownPost};
+use gaggle::client::v2::PostView;
+use gaggle::client::{Client, ClientError, ClientOptions, Identity};
 use gaggle_base::id::{HostId, SessionToken, VersionVector};
 use gaggle_base::limits;
 use tokio::task::JoinSet;
@@ -79,7 +80,7 @@ async fn read_until(stop: CancellationToken, options: ClientOptions, reader: usi
 }
 
 /// The index of a post among its author's posts, which is the last word of its text.
-fn number_of(post: &ShownPost) -> usize {
+fn number_of(post: &PostView) -> usize {
     post.text.rsplit(' ').next().unwrap().parse().unwrap()
 }
 
@@ -122,7 +123,7 @@ pub(crate) async fn check_hosts(cluster: &Cluster, history: &History, authors: &
 }
 
 /// Reads all posts of one author, page by page.
-async fn all_posts(client: &Client, author: &str) -> Vec<ShownPost> {
+async fn all_posts(client: &Client, author: &str) -> Vec<PostView> {
     let mut posts = Vec::new();
     let mut since = VersionVector::new();
     loop {

@@ -5,7 +5,6 @@ use std::net::Ipv4Addr;
 use serde_json::json;
 use tokio::task::block_in_place;
 
-use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::https::get;
 use gaggle_testkit::processes::preload::Preload;
 use gaggle_testkit::processes::single::Single;
@@ -14,10 +13,10 @@ use gaggle_testkit::processes::{App, Cluster, Status, Ups};
 
 const SETTINGS: &str = "behind_proxy = true\n[people]\nregistration = \"open\"";
 
-/// The status of the response to a post that needs a recent cluster version.
-fn post_poll(gateway: String, name: &str) -> u16 {
-    let poll = json!({"status": "tea?", "poll": {"options": ["yes", "no"], "expires_in": 600}});
-    block_in_place(|| App::register(vec![gateway], name).ask("POST", "/api/v1/statuses", &poll.to_string()).0)
+/// The status of the response to a post that needs the newest cluster version.
+fn post_narrow(gateway: String, name: &str) -> u16 {
+    let post = json!({"status": "tea?", "visibility": "private", "members_only": true});
+    block_in_place(|| App::register(vec![gateway], name).ask("POST", "/api/v1/statuses", &post.to_string()).0)
 }
 
 async fn wait_ready(site: &Site, id: &str) {
@@ -26,11 +25,11 @@ async fn wait_ready(site: &Site, id: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_gateway_takes_a_poll_when_up_is_ready() {
+async fn every_gateway_has_every_feature_when_up_is_ready() {
     let mut cluster = Cluster::prepare(Ups::One);
     cluster.start_what_can();
     for (gateway, name) in cluster.gateways().into_iter().zip(["ann", "bob", "cat"]) {
-        assert_eq!(post_poll(gateway, name), 200, "{name}");
+        assert_eq!(post_narrow(gateway, name), 200, "{name}");
     }
 }
 
@@ -72,7 +71,7 @@ async fn a_slow_supervisor_notices_that_its_cluster_is_ready() {
     let slow = Preload::build(SLOW_UP);
     let mut site = Single::prepare();
     site.start_with(&[format!("LD_PRELOAD={}", slow.library().display())]).await;
-    assert_eq!(post_poll(site.gateway(), "ann"), 200);
+    assert_eq!(post_narrow(site.gateway(), "ann"), 200);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -80,26 +79,10 @@ async fn readyz_waits_for_the_version_but_not_for_a_host_that_is_down() {
     let mut site = Site::new(&["A1", "B1"].map(|id| (id, Some(Ipv4Addr::LOCALHOST))), SETTINGS);
     site.start(&["A1"]).await;
     wait_ready(&site, "A1").await;
-    assert_eq!(post_poll(site.gateway("A1").to_string(), "ann"), 422, "b may run an older release");
+    assert_eq!(post_narrow(site.gateway("A1").to_string(), "ann"), 422, "b may run an older release");
     site.start(&["B1"]).await;
     wait_ready(&site, "B1").await;
-    assert_eq!(post_poll(site.gateway("B1").to_string(), "bob"), 200);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lock_changes_nothing_before_the_cluster_supports_it() {
-    let mut site = Single::prepare();
-    site.start_with(&["GAGGLE_WIRE=14".to_owned()]).await;
-    let [mut ann, mut eve] = [(); 2].map(|()| Browser::at(&site.gateway()));
-    ann.sign_up("ann", json!({})).ok();
-    ann.post("/api/gaggle/admin/offer", json!({})).ok();
-    eve.sign_up("eve", json!({})).ok();
-    let action = format!("/api/v1/admin/accounts/{}/action?type=suspend", eve.me().ok()["id"].as_str().unwrap());
-    assert_eq!(ann.post(&action, json!({"lock": true})).status, 422);
-    assert!(site.gaggle(&["suspend", "eve", "--lock", "--json"], b"").await.err.contains("needs-upgrade"));
-    assert!(eve.is_logged_in());
-    ann.post(&action, json!({})).ok();
-    assert_eq!(eve.get("/api/gaggle/standing").ok()["suspended"], true);
+    assert_eq!(post_narrow(site.gateway("B1").to_string(), "bob"), 200);
 }
 
 /// A 401 would make an app discard its credentials.

@@ -1,8 +1,7 @@
 //! A rolling upgrade: every process is replaced in turn by one of another version, while users post.
 //!
-//! `GAGGLE_IT_OLD` names the program of a release to start from (`tests/release/mixed` sets it). Apps then also post and
-//! read through the gateways. Without it, the old program is this one speaking version 0: it sends nothing newer, and
-//! closes a connection on which anything newer arrives. Following is then possible only once the last process is replaced.
+//! `GAGGLE_IT_OLD` names the program of the last release (`tests/release/mixed` sets it). Without it, the old program is
+//! this one, limited to that release's wire version. Apps post and read through the gateways, and halfway a primary is killed.
 
 mod mixed;
 
@@ -10,10 +9,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use gaggle_client::{ClientError, ErrorCode};
 use rustix::process::Signal;
 use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::data::released::{once_upgraded, read};
@@ -28,6 +26,8 @@ const PEOPLE: usize = 8;
 /// The version that every host must report within a few seconds of the upgrade.
 const NEWEST: u16 = gaggle_engine::wire::VERSION;
 const PROCESSES: [&str; 10] = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"];
+/// A post that needs the newest version.
+const NARROW_POST: [&str; 5] = ["post", "narrow", "--visibility", "followers", "--members-only"];
 
 /// The command that runs the old program: a release, or this build limited to the oldest wire version.
 fn old_program() -> Vec<String> {
@@ -35,18 +35,10 @@ fn old_program() -> Vec<String> {
     std::env::var("GAGGLE_IT_OLD").map_or_else(|_| arguments.to_vec(), |old| vec![old])
 }
 
-fn needs_upgrade(error: &ClientError) -> bool {
-    matches!(error, ClientError::Refused(error) if error.code == ErrorCode::NeedsUpgrade)
-}
-
-/// While any process predates private posts, the cluster accepts neither a followers-only post nor a direct message.
-async fn check_restricted_posts_are_rejected(cluster: &Cluster, name: &str) {
-    if std::env::var("GAGGLE_IT_RELEASE").is_ok_and(|release| release != "2f6f3f83") {
-        return;
-    }
-    for (visibility, host) in [("followers", "lenss3"), ("direct", "lenss4")] {
-        let post = ["post", "secret", "--visibility", visibility, "--as", name, "--via", host, "--json"];
-        let ended = cluster.gaggle(&post).await;
+/// While any process is old, the cluster rejects a post whose audience that process would not enforce.
+async fn check_new_audience_is_rejected(cluster: &Cluster, name: &str) {
+    for host in ["lenss3", "lenss4"] {
+        let ended = cluster.gaggle(&[&NARROW_POST[..], &["--as", name, "--via", host, "--json"]].concat()).await;
         assert!(ended.status != Some(0) && ended.err.contains(r#""error":"needs-upgrade""#), "{ended:?}");
     }
 }
@@ -121,27 +113,29 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     for number in 0..PEOPLE {
         people.push(User::login(&cluster, &format!("poster-{number}")).await);
     }
-    let reader = User::login(&cluster, "reader").await;
     read(&cluster, "login writer", &[]).await;
     let posting = Posting::start(people);
-    let is_release = std::env::var_os("GAGGLE_IT_OLD").is_some();
-    // Version 0 has no passwords, so apps cannot register.
-    let apps: Vec<AppLoad> = (0..3).filter(|_| is_release).map(|gateway| AppLoad::start(&cluster, gateway)).collect();
-    for id in order {
+    let apps: Vec<AppLoad> = (0..3).map(|gateway| AppLoad::start(&cluster, gateway)).collect();
+    let mut programs: BTreeMap<&str, Vec<String>> = PROCESSES.into_iter().map(|id| (id, old.clone())).collect();
+    for (step, id) in order.enumerate() {
         posting.wait_for_posts(2 * PEOPLE).await;
         for app in &apps {
             app.wait_for_posts(2).await;
         }
-        check_restricted_posts_are_rejected(&cluster, "writer").await;
-        if !is_release {
-            let refused = reader.client.join("poster-0").await.unwrap_err();
-            assert!(needs_upgrade(&refused), "{id} is old: {refused}");
+        check_new_audience_is_rejected(&cluster, "writer").await;
+        if step == PROCESSES.len() / 2 {
+            for host in ["lenss3", "lenss4"] {
+                let victim = kill_primary(&cluster, &mut nodes, host).await;
+                nodes.insert(victim, node(&programs[victim], victim));
+                cluster.wait("healthy after the kill", Status::is_healthy).await;
+            }
         }
         let leaving = nodes.remove(id).unwrap();
         let pid = leaving.pid();
         leaving.signal(Signal::TERM);
         assert_eq!(block_in_place(|| leaving.wait(PATIENCE)), Some(0), "{id}");
-        nodes.insert(id, node(&[binary().to_owned()], id));
+        programs.insert(id, vec![binary().to_owned()]);
+        nodes.insert(id, node(&programs[id], id));
         let replaced = |status: &Status| {
             let process = status.process(id);
             status.is_healthy() && process.up && process.pid != pid
@@ -150,15 +144,9 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     }
     let all = |status: &Status| status.hosts.iter().all(|host| host.wire == Some(NEWEST));
     cluster.wait("every host speaks the newest version", all).await;
-    let deadline = Instant::now() + PATIENCE;
-    while let Err(error) = reader.client.join("poster-0").await {
-        let in_time = needs_upgrade(&error) && Instant::now() < deadline;
-        assert!(in_time, "the cluster is upgraded, and nobody may join: {error}");
-        sleep(LOOK).await;
-    }
     posting.wait_for_posts(2 * PEOPLE).await;
-    once_upgraded(&cluster, &["post", "accepted", "--visibility", "followers"]).await;
-    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["accepted"]]));
+    once_upgraded(&cluster, &NARROW_POST).await;
+    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["narrow"]]));
     for app in apps {
         app.wait_for_posts(2).await;
         app.finish().await;
@@ -166,6 +154,19 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     let (history, people) = posting.stop().await;
     check_own_timelines(&cluster, &history, &people).await;
     refuse_the_old(&cluster, nodes, &old).await;
+}
+
+/// Kills the primary of a host, and returns its id once another process serves.
+async fn kill_primary(cluster: &Cluster, nodes: &mut BTreeMap<&str, Up>, host: &str) -> &'static str {
+    let status = cluster.wait("healthy", Status::is_healthy).await;
+    let serving = &status.host(host).serving;
+    let victim = PROCESSES.into_iter().find(|id| serving.as_deref() == Some(id)).unwrap();
+    let node = nodes.remove(victim).unwrap();
+    node.signal(Signal::KILL);
+    block_in_place(|| node.wait(PATIENCE));
+    let has_successor = |status: &Status| status.host(host).serving.as_deref().is_some_and(|id| id != victim);
+    cluster.wait("a successor", has_successor).await;
+    victim
 }
 
 /// Checks that every host shows each user all of that user's own posts.

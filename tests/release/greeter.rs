@@ -1,6 +1,7 @@
 //! The example of the client library, against a real cluster.
 
-use gaggle::client::{LiveList, VersionVector};
+use gaggle::client::VersionVector;
+use gaggle::client::v2::StreamKind;
 use tokio::time::sleep;
 
 use gaggle_testkit::processes::{Cluster, LOOK, Ups, User};
@@ -16,11 +17,11 @@ async fn the_greeter_greets_each_person_once_even_after_a_restart() {
     let key = cluster.path("greeter.key");
     let ann = User::login(&cluster, "ann").await;
     let bob = User::login(&cluster, "bob").await;
-    let mut seen_by_ann = ann.client.follow(LiveList::Home, VersionVector::new()).await;
+    let mut seen_by_ann = ann.client.subscribe(StreamKind::Home, VersionVector::new()).await;
     for person in [&ann, &bob] {
         let greeting = async {
             // The bot may not have registered its name yet.
-            while person.client.join("greeter").await.is_err() {
+            while person.client.follow("greeter").await.is_err() {
                 sleep(LOOK).await;
             }
             seen_by_ann.next().await.unwrap().unwrap().into_post().unwrap().text

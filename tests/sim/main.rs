@@ -35,9 +35,9 @@ fn assert_guarantees_hold(seeds: std::ops::Range<u64>) {
         assert!(failure.is_none(), "{}", failure.unwrap_or_default());
     }
     assert!(repaired > 0, "no seed needed a repair");
-    let Tally { restricted, permitted, streamed, withheld, withheld_from_v1, required, unjudged, commands, .. } = tally;
+    let Tally { restricted, permitted, streamed, withheld, required, unjudged, commands, .. } = tally;
     let narrow = [tally.kept_for_members, tally.kept_from_visitors, tally.private_boosts];
-    let cases = [restricted, permitted, streamed, withheld, withheld_from_v1, required, commands];
+    let cases = [restricted, permitted, streamed, withheld, required, commands];
     assert!(cases.iter().chain(&narrow).all(|count| *count >= 20) && unjudged <= permitted / 100, "{tally:?}");
     let AppTally { timeouts, expired, abandoned, toggles, kept_ids, notified, late, changed_ids: _, missed } = apps;
     let cases = [timeouts, expired, abandoned, toggles, kept_ids, notified, late];

@@ -8,6 +8,7 @@ use toml::Spanned;
 use url::Url;
 
 use super::source::{Source, TopologyError};
+use crate::convert::duration;
 use crate::id::UserId;
 
 /// The default of `after`.
@@ -66,17 +67,4 @@ impl RawAlerts {
             ..Alerts::default()
         })
     }
-}
-
-/// Reads a whole number with a unit, such as `5s` or `5 minutes`.
-pub(super) fn duration(text: &str) -> Option<Duration> {
-    let (number, unit) = text.split_at(text.find(|char: char| !char.is_ascii_digit())?);
-    let seconds: u64 = match unit.trim_start().to_ascii_lowercase().as_str() {
-        "s" | "sec" | "second" | "seconds" => 1,
-        "m" | "min" | "minute" | "minutes" => 60,
-        "h" | "hour" | "hours" => 3_600,
-        "d" | "day" | "days" => 86_400,
-        _ => return None,
-    };
-    Some(Duration::from_secs(u64::from(number.parse::<u16>().ok()?) * seconds))
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::alerts::duration;
 use super::source::{Source, TopologyError};
+use crate::convert::duration;
 use crate::time::DAY;
 
 /// A checked `[federation]` table that turns federation on.

@@ -73,7 +73,6 @@ pub struct Settings {
 
 /// The settings that the engine takes as one input, at the start and after each change.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct EngineSettings {
     /// The most characters of a new post, if not the default.
     pub post_chars: Option<usize>,

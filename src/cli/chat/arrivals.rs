@@ -84,7 +84,6 @@ impl Chat {
                     vec![Effect::Print(at_place(self.prefix(), line))]
                 }
             },
-            _ => Vec::new(),
         }
     }
 

@@ -7,7 +7,6 @@ use super::*;
 use crate::failure::Kind;
 use crate::output::minutes_text;
 use crate::posts::KnownPost;
-use gaggle_base::build;
 use gaggle_base::id::{Origin, Seq};
 use gaggle_base::time::Hlc;
 use gaggle_client::Timestamp;
@@ -45,17 +44,17 @@ fn say(chat: &mut Chat, text: &str) -> Vec<Effect> {
 
 fn post(id: &str, author: &str, text: &str) -> PostView {
     let origin = Origin { host: "lenss3".parse().unwrap(), incarnation: 1 };
-    build!(PostView {
+    PostView {
         cursor: Default::default(),
-        details: build!(PostDetails { user: if author == "ann" { ANN } else { BOB }, ..PostDetails::default() }),
+        details: PostDetails { user: if author == "ann" { ANN } else { BOB }, ..PostDetails::default() },
         ..PostView::from_parts(
             id.parse().unwrap(),
             author.into(),
             Timestamp { hlc: Hlc::at(NOON), origin },
             Seq(1),
-            text.into()
+            text.into(),
         )
-    })
+    }
 }
 
 /// The rows of the live area, and its cursor.
@@ -351,10 +350,10 @@ fn edits_deletions_and_notifications_are_printed() {
     let line = Effect::Print(format!("{at}  id-a  bob: hi  [edited]"));
     assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [line]);
     assert_eq!(chat.handle_item(&StreamEvent::Edited(bobs.clone())), [], "this text was shown");
-    let deleted = StreamEvent::new_deleted(bobs.post_id(), bobs.timestamp.hlc, cursor.clone());
+    let deleted = StreamEvent::Deleted { post: bobs.post_id(), created: bobs.timestamp.hlc, cursor: cursor.clone() };
     assert_eq!(chat.handle_item(&deleted), [Effect::Print("id-a was deleted or hidden".into())]);
     let notification = Notification::from_parts(NotificationKind::Follow, "carl".into(), bobs.timestamp);
-    let joined = StreamEvent::new_notification(notification, cursor);
+    let joined = StreamEvent::Notification { notification, cursor };
     assert_eq!(chat.handle_item(&joined), [Effect::Print(format!("{at}  carl followed you"))]);
 }
 
@@ -363,7 +362,7 @@ fn a_deletion_here_or_on_another_device_is_reported_once() {
     let mut chat = chat(Place::Chat);
     let deleted = |name: &str| {
         let post = post(name, "ann", "hello");
-        StreamEvent::new_deleted(post.post_id(), post.timestamp.hlc, post.cursor)
+        StreamEvent::Deleted { post: post.post_id(), created: post.timestamp.hlc, cursor: post.cursor }
     };
     for name in ["id-a", "id-b", "id-c"] {
         chat.handle_post(&post(name, "ann", "hello"));

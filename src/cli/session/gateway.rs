@@ -17,10 +17,12 @@ use super::Session;
 use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
 use gaggle_base::error::ErrorCode;
+use gaggle_base::error::Reason;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, MediaId, Operation};
 use gaggle_client::{AckLevel, random_bytes, read_code, token_key};
 use gaggle_node::files::http_client::{HttpClient, HttpClientBuilder};
+use gaggle_protocol::wire::previous;
 
 /// How long the login code is valid.
 const CODE_LIFETIME: Duration = Duration::from_secs(120);
@@ -154,7 +156,10 @@ impl<'a> Uploader<'a> {
                 match status.as_u16() {
                     200 => return Ok(body),
                     408 | 429 | 502..=504 => last = format!("{base}: {message}"),
-                    code => return Err(rejection(code, content, &message)),
+                    code => {
+                        let reason = body["reason"].as_str().and_then(Reason::named).or(previous::reason_in(&message));
+                        return Err(Failure { reason, ..rejection(code, content, &message) });
+                    }
                 }
             }
             tokio::time::sleep(ROUND_PAUSE).await;

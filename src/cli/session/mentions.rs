@@ -53,7 +53,7 @@ impl Session {
                 }
             }
             Operation::RemoveFollower(name) => *name = self.local_name(name).await,
-            Operation::Register(_) | Operation::Dated(_) | _ => {}
+            Operation::Register(_) | Operation::Dated(_) => {}
         }
     }
 

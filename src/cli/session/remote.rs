@@ -128,14 +128,11 @@ impl Session {
             }
             Operation::Record(record) => match &record.key {
                 RecordKey::Account(name) if record.value != Value::Off => self.account_name(name).await.map(drop),
-                RecordKey::Account(_)
-                | RecordKey::Own
-                | RecordKey::Post(_)
-                | RecordKey::Id(_)
-                | RecordKey::Tag(_)
-                | _ => Ok(()),
+                RecordKey::Account(_) | RecordKey::Own | RecordKey::Post(_) | RecordKey::Id(_) | RecordKey::Tag(_) => {
+                    Ok(())
+                }
             },
-            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => Ok(()),
+            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => Ok(()),
         }
     }
 

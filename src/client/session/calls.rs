@@ -20,15 +20,10 @@ use crate::error::ClientError;
 use crate::session::connections::{CallKey, Purpose};
 use crate::session::context::Context;
 use crate::session::io::{Ask, ConnId, Output, Trouble, TroubleKind};
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
-use gaggle_base::limits;
-use gaggle_base::time::{Instant, micros};
-use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_base::time::Instant;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::Query;
-use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::rejection::needs_upgrade;
 use gaggle_protocol::wire::client::{Assignment, Attempt, RequestBody, Response};
 
@@ -60,9 +55,9 @@ impl Route {
             RequestBody::Assign => Self::Session,
             RequestBody::Status | RequestBody::Health => Self::Any,
             RequestBody::Drain { process } => Self::Process(*process),
-            RequestBody::Write { .. }
-            | RequestBody::Import { .. }
-            | RequestBody::Ask(_)
+            RequestBody::PreviousWrite(_)
+            | RequestBody::PreviousQuery(_)
+            | RequestBody::Retired(_)
             | RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
             | RequestBody::Perform { .. }
@@ -194,12 +189,34 @@ impl Calls {
         self.deadlines.first().into_iter().chain(self.pauses.first()).map(|(at, _)| *at).min()
     }
 
-    /// Sends a waiting call if its route has a usable connection. An older server gets it in the version 1 protocol.
+    /// Sends a waiting call if its route has a usable connection.
     pub(super) fn send(&mut self, cx: &mut Context, key: CallKey, targets: &Targets<'_>) {
-        let Some(call) = self.all.get_mut(&key).filter(|call| call.state == CallState::Waiting) else { return };
+        let Some(call) = self.all.get(&key).filter(|call| call.state == CallState::Waiting) else { return };
+        let Some(id) = self.connection_for(cx, key, call.route, targets) else { return };
+        if !cx.connections.knows(id, call.ask.body.since()) {
+            return self.finish(cx, key, Err(needs_upgrade().into()));
+        }
+
+        let Some(call) = self.all.get_mut(&key) else { return };
+        call.state = CallState::Sent(id);
+
+        let mut ask = call.ask.clone();
+        if let Some(terms) = &mut ask.terms
+            && terms.attempt == Attempt::First
+            && call.outcome == Outcome::Unknown
+        {
+            terms.attempt = Attempt::Resend;
+        }
+
+        let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
+        cx.send(id, Purpose::Call(key), token, ask);
+    }
+
+    /// The connection that a call can take now. This dials the processes that its route needs.
+    fn connection_for(&self, cx: &mut Context, key: CallKey, route: Route, targets: &Targets<'_>) -> Option<ConnId> {
         let is_good =
             |cx: &Context, id: ConnId| cx.connections.get(id).is_some_and(|conn| conn.is_open() && conn.is_trusted());
-        let to = match call.route {
+        match route {
             Route::Session => None,
             // The caller chose a host. Its processes are known once an assignment has arrived.
             Route::Any if cx.cluster.via().is_some() => {
@@ -216,34 +233,7 @@ impl Calls {
             }
             Route::Server if self.is_holding && matches!(key, CallKey::Caller(_)) => None,
             Route::Server => targets.server.filter(|id| self.recalled != Some(*id) || matches!(key, CallKey::Own(_))),
-        };
-        let Some(id) = to else { return };
-        let Ask { key: asker, body, terms, process } = call.ask.clone();
-        let mut terms = terms.filter(|_| cx.connections.knows(id, capability::ACTS));
-        if let Some(terms) =
-            terms.as_mut().filter(|terms| terms.attempt == Attempt::First && call.outcome == Outcome::Unknown)
-        {
-            terms.attempt = Attempt::Resend;
         }
-        // An older primary does not look for later acts, so it must reject an abandoned request by its age.
-        if let Some(terms) = terms.as_mut().filter(|terms| terms.attempt == Attempt::Recovery)
-            && let Some((end, acted_at)) = terms.not_after.as_mut().zip(terms.acted_at)
-            && !cx.connections.knows(id, capability::ACT_ORDER)
-        {
-            end.0 = acted_at.0.saturating_add(micros(limits::ACT_DISPLACEMENT_MAX));
-        }
-        let Some(body) = (if cx.connections.knows(id, body.since()) { Some(body) } else { body.into_v1() }) else {
-            let result = without_version_2(&call.ask.body, targets.token);
-            return self.finish(cx, key, result);
-        };
-        if !cx.connections.knows(id, capability::LONG_TEXTS)
-            && !body.fits(limits::VERSION_15, || targets.token.vector.len())
-        {
-            return self.finish(cx, key, Err(needs_upgrade().into()));
-        }
-        call.state = CallState::Sent(id);
-        let token = if call.route == Route::Server { targets.token.clone() } else { SessionToken::default() };
-        cx.send(id, Purpose::Call(key), token, Ask { key: asker, body, terms, process });
     }
 
     /// Tries to send all waiting calls in order, including those that were held back.
@@ -440,20 +430,6 @@ impl Calls {
     }
 }
 
-/// The result of a request that an older server cannot be sent. No entry of a new kind exists while such a process is in the
-/// cluster, so every read of one is empty.
-fn without_version_2(body: &RequestBody, seen: &SessionToken) -> Result<Response, ClientError> {
-    Ok(Response::Queried(match body.query().as_deref() {
-        Some(Query::Posts(_)) => QueryResponse::new_posts(Vec::new(), false, seen.vector.clone()),
-        Some(Query::Related { .. }) => QueryResponse::new_profiles(Vec::new(), None),
-        Some(Query::Conversations { .. } | Query::Conversation(_)) => {
-            QueryResponse::new_conversations(Vec::new(), None)
-        }
-        Some(Query::Record(_, RecordKey::Own)) => QueryResponse::Value(Value::Off),
-        Some(_) | None => return Err(needs_upgrade().into()),
-    }))
-}
-
 /// Chooses the most informative error for a call that has timed out.
 fn why_expired(call: &Call, trouble: Option<&(ProcessId, Trouble)>, via: Option<HostId>) -> ClientError {
     let refused = call.refusal.as_ref().map(|refusal| refusal.message.clone());
@@ -491,7 +467,7 @@ pub(super) fn is_answer(body: &RequestBody, response: &Response) -> bool {
         Response::Draining => matches!(body, RequestBody::Drain { .. }),
         Response::Written(_) => body.write_id().is_some(),
         Response::Performed(..) => body.action().is_some(),
-        Response::Answer(_) => matches!(body, RequestBody::Ask(_) | RequestBody::Query(_)),
+        Response::Previous(_) => false,
         Response::Queried(_) => matches!(body, RequestBody::Query(_)),
         Response::Missing { .. } => false,
     }

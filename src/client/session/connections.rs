@@ -23,8 +23,8 @@ use crate::session::io::{Ask, CallId, ConnId, Output, Outputs, Trouble, TroubleK
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::limits;
 use gaggle_base::time::{Estimate, Instant};
+use gaggle_protocol::wire::Versions;
 use gaggle_protocol::wire::client::{ClientFrame, Request};
-use gaggle_protocol::wire::{TAGGED_SINCE, Versions};
 
 /// The silence after which a server with a pending request is probed. A server that is only waiting for replication
 /// responds to the probe, and so is not suspected.
@@ -238,11 +238,6 @@ impl Connections {
         self.all.iter().map(|(id, conn)| (*id, conn))
     }
 
-    /// Whether the server of this connection understands the version 2 protocol.
-    pub(super) fn is_tagged(&self, id: ConnId) -> bool {
-        self.knows(id, TAGGED_SINCE)
-    }
-
     /// Whether the server of this connection understands a wire version.
     pub(super) fn knows(&self, id: ConnId, since: u16) -> bool {
         self.version(id) >= Some(since)
@@ -325,7 +320,7 @@ impl Connections {
     ) -> Result<(), Trouble> {
         let Some(conn) = self.all.get_mut(&id) else { return Ok(()) };
         let Some(version) = versions.common(Versions::OURS) else {
-            let why = format!("it speaks wire versions {} to {}", versions.oldest, versions.newest);
+            let why = Versions::OURS.mismatch(versions);
             return Err(Trouble { kind: TroubleKind::Protocol, why });
         };
         if conn.process != process {

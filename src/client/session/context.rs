@@ -6,6 +6,7 @@ use crate::session::io::{Ask, ConnId, Output, Outputs};
 use gaggle_base::id::{HostId, ProcessId, SessionToken};
 use gaggle_base::time::Instant;
 use gaggle_protocol::wire::client::RequestBody;
+use gaggle_protocol::wire::previous;
 
 #[derive(Debug)]
 pub(super) struct Context {
@@ -42,7 +43,13 @@ impl Context {
     }
 
     pub(super) fn probe(&mut self, id: ConnId) {
-        self.send(id, Purpose::Probe, SessionToken::default(), RequestBody::PROBE);
+        let probe = if self.is_previous(id) { previous::PROBE } else { RequestBody::PROBE };
+        self.send(id, Purpose::Probe, SessionToken::default(), probe);
+    }
+
+    /// Whether a connection's process runs the previous release, or has not said which yet.
+    pub(super) fn is_previous(&self, id: ConnId) -> bool {
+        !self.connections.knows(id, previous::VERSION + 1)
     }
 
     /// Requests an assignment, which also subscribes the connection to later changes.

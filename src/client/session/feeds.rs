@@ -14,10 +14,9 @@ use crate::session::io::{ConnId, FeedKey, Output, Outputs, StreamId};
 use gaggle_base::id::{SessionToken, VersionVector};
 use gaggle_base::time::{Hlc, Instant, Wall, micros};
 use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::{NotificationKind, StreamEvent};
 use gaggle_protocol::order::Timestamp;
-use gaggle_protocol::wire::client::{ClientFrame, Followed, StreamRequest};
+use gaggle_protocol::wire::client::{ClientFrame, StreamRequest};
 
 /// The first pause before a failed feed is reopened. Each further pause is twice as long.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
@@ -77,7 +76,7 @@ impl EventKey {
             }
             StreamEvent::Deleted { post, .. } => Some(Self::Delete(post.clone())),
             StreamEvent::Edited(post) => Some(Self::Text(post.post_id(), post.details.edited?)),
-            StreamEvent::Gone { .. } | _ => None,
+            StreamEvent::Gone { .. } => None,
         }
     }
 }
@@ -153,16 +152,8 @@ impl Feeds {
         let mut count = 0;
         self.waiting.retain(|key| {
             let Some(feed) = self.all.get_mut(key) else { return false };
-            let StreamRequest { key: asker, kind, scope } = feed.list.clone();
-            let token = token.clone();
-            let since = feed.cursor.clone();
-            let frame = if scope == Scope::All && cx.connections.is_tagged(conn) {
-                ClientFrame::Subscribe { key: asker, kind, token, since }
-            } else {
-                // A kind that an older server lacks has nothing to deliver until the cluster is upgraded. It waits.
-                let Some(list) = kind.into_v1() else { return true };
-                ClientFrame::Follow { list: Followed { key: asker, list }, token, since }
-            };
+            let StreamRequest { key: asker, kind } = feed.list.clone();
+            let frame = ClientFrame::Subscribe { key: asker, kind, token: token.clone(), since: feed.cursor.clone() };
             let batch = count / BATCH_FEEDS;
             count += 1;
             if batch > 0 {

@@ -138,7 +138,7 @@ impl Seen {
         let entry = written.accepted.entry;
         let user = written.accepted.user;
         let mut body = body.clone();
-        if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } = &mut body {
+        if let RequestBody::Execute { ack, .. } = &mut body {
             *ack = Some(written.ack);
         } else if let (RequestBody::Perform { command, ack, .. }, Response::Performed(_, outcome)) =
             (&mut body, response)

@@ -17,11 +17,12 @@ use gaggle_base::id::{Epoch, Origin, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::{PostView, StreamEvent};
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::wire::Versions;
 use gaggle_protocol::wire::client::{AssignedHost, AssignedProcess, ClientFrame, Request, Written};
-use gaggle_protocol::wire::v1::read::{FeedItem, LiveList, ShownPost};
-use gaggle_protocol::wire::v1::write::WriteOp;
 
 fn id(name: &str) -> ProcessId {
     name.parse().unwrap()
@@ -75,8 +76,8 @@ fn vector(name: &str, seq: u64) -> VersionVector {
 }
 
 fn post_body(request: &str) -> RequestBody {
-    let op = WriteOp::post("hello".parse().unwrap());
-    RequestBody::Write { id: request.parse().unwrap(), op, ack: None }
+    let op = Operation::post("hello".parse().unwrap());
+    RequestBody::Execute { id: request.parse().unwrap(), op, ack: None }
 }
 
 fn written(name: &str, seq: u64, copies: u32) -> Response {
@@ -85,8 +86,8 @@ fn written(name: &str, seq: u64, copies: u32) -> Response {
     Response::Written(Written { accepted, copies, ack: AckLevel::Peer, host: host(name) })
 }
 
-fn shown(name: &str, seq: u64, request: &str) -> ShownPost {
-    ShownPost {
+fn shown(name: &str, seq: u64, request: &str) -> PostView {
+    PostView {
         id: request.parse().unwrap(),
         author: "bob".into(),
         timestamp: Timestamp { hlc: Hlc(seq), origin: origin(name) },
@@ -205,21 +206,25 @@ fn trouble(why: &str) -> Trouble {
 }
 
 fn follow(conn: u64, feed: u64, stream: u64, token: SessionToken, since: VersionVector) -> Output {
-    let frame = ClientFrame::Follow { list: LiveList::Home.into(), token, since };
+    let frame = ClientFrame::Subscribe { key: None, kind: StreamKind::Home, token, since };
     Output::OpenFeed { conn: ConnId(conn), feed: FeedKey(feed), stream: StreamId(stream), frame }
 }
 
-fn items(posts: Vec<ShownPost>, cursor: VersionVector) -> FeedFrame {
+fn items(posts: Vec<PostView>, cursor: VersionVector) -> FeedFrame {
     let token = SessionToken { vector: cursor.clone(), hlc: Hlc::ZERO };
-    FeedFrame::Items { items: news(posts), cursor, token }
+    FeedFrame::Events { events: news(posts), cursor, token }
 }
 
-fn news(posts: Vec<ShownPost>) -> Vec<FeedItem> {
-    posts.into_iter().map(FeedItem::Post).collect()
+fn news(posts: Vec<PostView>) -> Vec<StreamEvent> {
+    posts.into_iter().map(StreamEvent::Post).collect()
 }
 
 fn want(feed: FeedKey, since: VersionVector) -> Input {
-    Input::FeedWant { feed, list: LiveList::Home.into(), since }
+    Input::FeedWant {
+        feed,
+        list: gaggle_protocol::wire::client::StreamRequest { key: None, kind: StreamKind::Home },
+        since,
+    }
 }
 
 #[test]
@@ -509,8 +514,8 @@ fn missing_entries_are_reported_once_and_lost_writes_are_repeated() {
     rig.call(2, RequestBody::PROBE);
     let gaps = vec![(entry("h3", 6), entry("h3", 7))];
     let out = rig.respond(2, 2, token("h3", 5), Ok(Response::Missing { gaps: gaps.clone() }));
-    let RequestBody::Write { id, op, .. } = post_body("a") else { unreachable!() };
-    let again = RequestBody::Write { id, op, ack: Some(AckLevel::Peer) };
+    let RequestBody::Execute { id, op, .. } = post_body("a") else { unreachable!() };
+    let again = RequestBody::Execute { id, op, ack: Some(AckLevel::Peer) };
     let notice = Output::Notice(Notice::Missing { gaps: gaps.clone() });
     let part = SessionToken { hlc: Hlc(7), ..token("h3", 5) };
     assert_eq!(out, [ask(2, 3, part.clone(), again), notice, ask(2, 4, part.clone(), RequestBody::PROBE)]);

@@ -1,7 +1,7 @@
 //! Calls for administration. Only operators and processes of the cluster may use them.
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;

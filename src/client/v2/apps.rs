@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use tokio::time::{sleep, timeout};
 
-use super::handle::Client;
-use super::{Timestamp, if_upgraded};
+use super::Timestamp;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::requests::act::KeyPeriods;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::{Query, ReadOnes};
+use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse};
 use gaggle_protocol::model::users::inbox::InboxState;
 use gaggle_protocol::model::users::personal::PersonalQuery;
@@ -98,7 +98,7 @@ impl Client {
     async fn until_alone(&self) {
         loop {
             sleep(limits::ACK_WAIT).await;
-            let status = self.as_itself().status().await;
+            let status = self.as_process().status().await;
             if status.is_ok_and(|status| status.hosts.iter().filter(|host| host.up).count() <= 1) {
                 return;
             }
@@ -125,8 +125,8 @@ impl Client {
     /// needs a checkpoint first.
     #[doc(hidden)]
     pub async fn inbox_top(&self, limit: u32) -> Result<Option<(InboxState, Vec<Notification>)>, ClientError> {
-        let page = if_upgraded(self.query(Query::Personal(PersonalQuery::InboxPage(None, limit)), Some).await)?;
-        let Some(QueryResponse::Notifications { found, next: None, inbox, .. }) = page else { return Ok(None) };
+        let page = self.query(Query::Personal(PersonalQuery::InboxPage(None, limit)), Some).await?;
+        let QueryResponse::Notifications { found, next: None, inbox, .. } = page else { return Ok(None) };
         Ok(inbox.filter(|state| !state.needs_checkpoint).map(|state| (state, found)))
     }
 
@@ -136,9 +136,6 @@ impl Client {
         let query = |before: Option<Timestamp>, limit| {
             Query::Personal(PersonalQuery::InboxPage(before.map(|before| before.hlc), limit))
         };
-        match if_upgraded(self.scan_notifications(before, limit, query).await)? {
-            Some((found, _)) => Ok(found),
-            None => Ok(self.notifications(ReadOnes::Included, before).await?.0),
-        }
+        Ok(self.scan_notifications(before, limit, query).await?.0)
     }
 }

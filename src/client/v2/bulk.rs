@@ -1,8 +1,7 @@
 //! Orders, runs and undoes bulk actions. Only operators and processes of the cluster may do that.
 
-use super::compat::if_upgraded;
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
@@ -43,18 +42,16 @@ impl Client {
         self.moderate(vec![event], vec![op]).await.map(drop)
     }
 
-    /// The follows that a suspension of these accounts would cut; `None` in an older cluster.
-    pub async fn count_follows(&self, accounts: &[UserId]) -> Result<Option<FollowCounts>, ClientError> {
+    /// The follows that a suspension of these accounts would cut.
+    pub async fn count_follows(&self, accounts: &[UserId]) -> Result<FollowCounts, ClientError> {
         let mut sum = FollowCounts::default();
         for part in accounts.chunks(PARTS_AT_ONCE * to_usize(PART_ACCOUNTS)) {
-            let Some(counts) = if_upgraded(self.read(reads::standing::follow_counts(part.to_vec())).await)? else {
-                return Ok(None);
-            };
+            let counts = self.read(reads::standing::follow_counts(part.to_vec())).await?;
             sum.following += counts.following;
             sum.remote_following += counts.remote_following;
             sum.followers += counts.followers;
         }
-        Ok(Some(sum))
+        Ok(sum)
     }
 
     /// Stores the decision to undo an action, which need not be finished.

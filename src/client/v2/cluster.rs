@@ -1,10 +1,10 @@
 //! Calls about the cluster itself: its health, and the records that only its processes and operators may use.
 
-use super::compat::if_upgraded;
-use super::handle::Client;
+use std::sync::atomic::Ordering;
+
 use crate::error::ClientError;
-use crate::handle;
-use gaggle_base::error::ErrorCode;
+use crate::handle::Client;
+use gaggle_base::id::ProcessId;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::record::{OperatorRecord, RecordKey, Stored, Value};
@@ -14,20 +14,59 @@ use gaggle_protocol::rejection::needs_upgrade;
 use gaggle_protocol::wire::client::{ClusterStatus, RequestBody, Response, Written};
 use gaggle_protocol::wire::health::ClusterHealth;
 
-impl handle::Client {
-    /// The cluster's status, and what its processes report. The latter is empty if the server is older than version 5.
+impl Client {
+    /// The state of the cluster, as one process knows it.
+    pub async fn status(&self) -> Result<ClusterStatus, ClientError> {
+        let take = |response| if let Response::Status(status) = response { Some(*status) } else { None };
+        self.call(RequestBody::Status, self.deadline(), take).await
+    }
+
+    /// The status as one process sees it. In a partition, each side has its own.
+    pub async fn status_at(&self, process: ProcessId) -> Result<ClusterStatus, ClientError> {
+        let mut client = self.clone();
+        client.process = Some(process);
+        client.status().await
+    }
+
+    /// The cluster's status, and what its processes report.
     pub async fn health(&self) -> Result<(ClusterStatus, ClusterHealth), ClientError> {
         let take = |response| {
             if let Response::Health(status, health) = response { Some((*status, health)) } else { None }
         };
-        match if_upgraded(self.call(RequestBody::Health, self.deadline(), take).await)? {
-            Some(both) => Ok(both),
-            None => Ok((self.status().await?, ClusterHealth::default())),
-        }
+        self.call(RequestBody::Health, self.deadline(), take).await
+    }
+
+    /// Moves a process's duties and clients to other processes. Only for operators.
+    pub async fn drain(&self, process: ProcessId) -> Result<(), ClientError> {
+        let take = |response| matches!(response, Response::Draining).then_some(());
+        self.call(RequestBody::Drain { process }, self.deadline(), take).await
     }
 }
 
+#[doc(hidden)]
 impl Client {
+    /// Whether the cluster has a [capability](gaggle_base::capability). Its version only rises, so this asks the primary
+    /// only until the result has been `true` once.
+    pub async fn supports(&self, capability: u16) -> Result<bool, ClientError> {
+        let known = &self.session.version;
+        let is_primary_older = || self.session.shared.read(|now| now.wire_version.is_some_and(|own| own < capability));
+        if known.load(Ordering::Relaxed) < capability && !is_primary_older() {
+            let version = Box::pin(self.as_process().read(reads::site::version())).await?;
+            known.fetch_max(version, Ordering::Relaxed);
+        }
+        Ok(known.load(Ordering::Relaxed) >= capability)
+    }
+
+    /// Fails unless the cluster [supports](Self::supports) a capability.
+    pub async fn require(&self, capability: u16) -> Result<(), ClientError> {
+        if self.supports(capability).await? { Ok(()) } else { Err(needs_upgrade().into()) }
+    }
+
+    /// The values of all records of a type, by ascending key.
+    pub async fn values<T: OperatorRecord>(&self) -> Result<Vec<T>, ClientError> {
+        Ok(self.records::<T>().await?.into_iter().map(|record| record.value).collect())
+    }
+
     /// Writes a record, and waits for every reachable host.
     #[doc(hidden)]
     pub async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
@@ -46,11 +85,7 @@ impl Client {
         let mut all = Vec::new();
         let mut after = None;
         loop {
-            let (found, next) = match self.read(reads::records::of_cluster(T::COLLECTION, after)).await {
-                // A version 4 server cannot decode the query.
-                Err(ClientError::Refused(error)) if error.code == ErrorCode::BadRequest => Err(needs_upgrade())?,
-                page => page?,
-            };
+            let (found, next) = self.read(reads::records::of_cluster(T::COLLECTION, after)).await?;
             all.extend(found.into_iter().filter_map(Stored::decode));
             after = next;
             if after.is_none() {

@@ -1,8 +1,8 @@
 //! Commands: compound requests that take one call and one transaction.
 
-use super::compat;
-use super::handle::Client;
+use super::unchanged;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
@@ -33,11 +33,8 @@ impl Client {
             if let Response::Performed(written, outcome) = response { Some((written, *outcome)) } else { None }
         };
         match self.call(body, self.deadline(), take).await {
-            Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => {
-                Box::pin(compat::perform(self, id, action, ack)).await
-            }
             Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::OverBudget | ErrorCode::DiskFull) => {
-                let unchanged = Box::pin(compat::outcome_if_unchanged(self, &id, &action)).await;
+                let unchanged = Box::pin(unchanged::outcome(self, &id, &action)).await;
                 Ok((None, unchanged.ok_or(error)?))
             }
             result => result,
@@ -48,6 +45,14 @@ impl Client {
     #[doc(hidden)]
     pub async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
         self.perform(Action::Operations(ops)).await.map(drop)
+    }
+
+    /// Stores a password and a registration in one transaction, so that a rejected sign-up stores nothing.
+    #[doc(hidden)]
+    pub async fn sign_up(&self, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
+        let Some(password) = password else { return self.write(registration).await.map(drop) };
+        let both = Action::Operations(vec![password, registration]);
+        self.perform_as(self.new_request_id(), both, Some(AckLevel::All)).await.map(drop)
     }
 
     /// [`Self::write_all`] for any number of small operations: one transaction for each [`limits::COMMAND_ITEMS_MAX`].

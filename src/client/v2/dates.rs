@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::cluster::calendar::Calendar;
 use gaggle_protocol::reads;

@@ -1,7 +1,7 @@
 //! The calls with which gateways and operators' tools federate.
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::DeliveryRetry;
@@ -54,7 +54,7 @@ impl Client {
             }
             None => status.failing_since.is_some() || status.queued > 0,
         };
-        let all = self.values_if_supported::<ServerStatus>().await?;
+        let all = self.values::<ServerStatus>().await?;
         let mut origins = Vec::from_iter(all.into_iter().filter(is_wanted).map(|status| status.origin));
         origins.sort();
         let servers = Vec::from_iter(origins.iter().map(|origin| ServerId::of(origin)));

@@ -1,8 +1,7 @@
 //! The calls with which gateways find, store and finish background jobs.
 
-use super::compat::if_upgraded;
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
@@ -42,11 +41,10 @@ impl Client {
         self.read(reads::records::of_account(owner, collection, key)).await
     }
 
-    /// The latest incident with each key; none before cluster version 10.
+    /// The latest incident with each key.
     #[doc(hidden)]
     pub async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
-        let stored = if_upgraded(self.records::<Incident>().await)?;
-        Ok(stored.into_iter().flatten().map(|stored| stored.value).collect())
+        self.values().await
     }
 
     /// The jobs that are due, and those of the entries after `scanned`.

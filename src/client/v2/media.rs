@@ -2,8 +2,8 @@
 
 use minicbor::Decode;
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
 use gaggle_protocol::model::media::site::SitePictures;

@@ -1,5 +1,4 @@
-//! The client for the version 2 protocol: everything in [`super::Client`], and private posts, direct messages and locked
-//! accounts.
+//! The types of posts, queries and writes, including private posts, direct messages and locked accounts.
 //!
 //! ```no_run
 //! use gaggle_client::v2::{Client, NewPost, Operation, Visibility};
@@ -22,38 +21,31 @@
 //! # }
 //! ```
 //!
-//! The types here are `#[non_exhaustive]`: later releases add fields and variants. Check [`PostView::visibility`] before
-//! you show a post to anybody else.
-//!
-//! While a cluster is being upgraded, the client speaks version 1 to older processes. New kinds of reads are empty there,
-//! and new kinds of writes fail with [`ErrorCode::NeedsUpgrade`](super::ErrorCode::NeedsUpgrade).
+//! Check [`PostView::visibility`] before you show a post to anybody else.
 
 mod admin;
 mod apps;
 mod bulk;
 mod cluster;
 mod commands;
-mod compat;
 mod dates;
 mod federation;
-mod handle;
 mod jobs;
 mod media;
 #[doc(hidden)]
 pub mod personal;
-pub(super) mod read;
+mod read;
 mod records;
 mod stream;
+mod unchanged;
 mod uploads;
 mod waves;
-pub(super) mod write;
+mod write;
 
-#[doc(hidden)]
-pub use compat::if_upgraded;
-pub use handle::Client;
+pub use crate::handle::Client;
 #[doc(hidden)]
 pub use read::first_of;
-pub use read::{PageOf, TimelinePage, TimelineRequest};
+pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
 pub use stream::Stream;
 pub use write::WriteRequest;
 

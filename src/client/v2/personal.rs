@@ -4,8 +4,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use minicbor::Decode;
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;

@@ -4,30 +4,28 @@ use std::pin::Pin;
 
 use tokio::time::Instant;
 
-use super::handle::Client;
 use crate::error::ClientError;
-use gaggle_base::build;
+use crate::handle::Client;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::VersionVector;
+use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::ConversationId;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, ReadOnes, Scope, Timeline};
+use gaggle_protocol::model::requests::query::{ListPart, PostsQuery, Query, ReadOnes, Scope, Timeline};
 use gaggle_protocol::model::requests::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::text::TextLimit;
-use gaggle_protocol::model::users::account::{Profile, Relationship};
+use gaggle_protocol::model::users::account::{Device, Profile, Relationship};
 use gaggle_protocol::order::Timestamp;
 use gaggle_protocol::reads;
 use gaggle_protocol::wire::client::{RequestBody, Response};
 
 /// A page of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct TimelinePage {
     /// The posts, oldest first.
     pub posts: Vec<PostView>,
@@ -101,11 +99,8 @@ impl TimelineRequest {
         };
         loop {
             // Ask for all that is still wanted, though no response holds so much: only then `more` reports a rest.
-            let mut body = build!(PostsQuery {
-                since: self.since.clone(),
-                before,
-                ..PostsQuery::from_parts(self.posts.clone(), self.limit)
-            });
+            let mut body =
+                PostsQuery { since: self.since.clone(), before, ..PostsQuery::newest(self.posts.clone(), self.limit) };
             if self.upto.is_some() && self.since.is_none() {
                 // The server does not know of this end, and begins with the newest.
                 body.limit = limits::TIMELINE_POSTS_MAX;
@@ -172,7 +167,48 @@ impl IntoFuture for TimelineRequest {
     }
 }
 
+/// The caller's account.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Account {
+    /// The name, with a suffix if another account claimed it first.
+    pub name: String,
+    /// The account's id.
+    pub user: UserId,
+}
+
 impl Client {
+    /// The account that the identity acts for.
+    pub async fn who_am_i(&self) -> Result<Account, ClientError> {
+        let take = |response| {
+            let QueryResponse::WhoAmI { name, key, .. } = response else { return None };
+            Some(Account { name, user: UserId::of(&key) })
+        };
+        self.query(Query::WhoAmI, take).await
+    }
+
+    /// The names of all users, of the accounts that the caller follows, or of its followers; sorted case-insensitively.
+    pub async fn list(&self, part: ListPart) -> Result<Vec<String>, ClientError> {
+        let mut all = Vec::new();
+        let mut after = String::new();
+        loop {
+            let (names, next) = self.query(Query::Names { part, after }, take_names).await?;
+            all.extend(names);
+            let Some(next) = next else { return Ok(all) };
+            after = next;
+        }
+    }
+
+    /// The hashtags that the caller follows, without `#`.
+    pub async fn followed_tags(&self) -> Result<Vec<String>, ClientError> {
+        Ok(self.query(Query::FollowedTags, take_names).await?.0)
+    }
+
+    /// The caller's devices.
+    pub async fn devices(&self) -> Result<Vec<Device>, ClientError> {
+        let take = |response| if let QueryResponse::Devices(devices) = response { Some(devices) } else { None };
+        self.query(Query::Devices, take).await
+    }
+
     /// Prepares a read of the home timeline. Refine the request, and then await it.
     pub fn timeline(&self) -> TimelineRequest {
         TimelineRequest {
@@ -204,7 +240,7 @@ impl Client {
             PageOf::Newest { before } => (before.and_then(first_of), None),
             PageOf::After(after) => (None, Some(after)),
         };
-        let mut query = build!(PostsQuery { before, after, floor, ..PostsQuery::from_parts(of, limit) });
+        let mut query = PostsQuery { before, after, floor, ..PostsQuery::newest(of, limit) };
         if !matches!(query.of, Timeline::Search(_)) {
             return self.posts(query).await.map(|(posts, ..)| posts);
         }
@@ -294,8 +330,10 @@ impl Client {
         read: ReadOnes,
         before: Option<Timestamp>,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
-        self.scan_notifications(before, limits::ANSWER_NOTIFICATIONS_MAX, |before, limit| {
-            Query::new_notifications(read, before, limit)
+        self.scan_notifications(before, limits::ANSWER_NOTIFICATIONS_MAX, |before, limit| Query::Notifications {
+            read,
+            before,
+            limit,
         })
         .await
     }
@@ -343,7 +381,7 @@ impl Client {
         let mut all = Vec::new();
         loop {
             let (found, next) =
-                self.query_until(deadline, Query::new_conversations(before, limit), take_conversations).await?;
+                self.query_until(deadline, Query::Conversations { before, limit }, take_conversations).await?;
             limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
             all.extend(found);
             before = next;
@@ -370,10 +408,7 @@ impl Client {
     /// Sends one of the [`reads`].
     #[doc(hidden)]
     pub async fn read<T>(&self, read: reads::Read<T>) -> Result<T, ClientError> {
-        match (self.query(read.query, read.decode).await, read.before_upgrade) {
-            (Err(ClientError::Refused(error)), Some(empty)) if error.code.may_need_upgrade() => Ok(empty()),
-            (result, _) => result,
-        }
+        self.query(read.query, read.decode).await
     }
 
     /// Sends any query. `take` picks the result from the response, and returns `None` for one of another kind.
@@ -391,20 +426,14 @@ impl Client {
         query: Query,
         take: impl FnOnce(QueryResponse) -> Option<T>,
     ) -> Result<T, ClientError> {
-        let take = |response| match response {
-            Response::Queried(response) => take(response),
-            Response::Answer(answer) => take(answer.into()),
-            Response::Assigned(_)
-            | Response::Status(_)
-            | Response::Health(..)
-            | Response::Draining
-            | Response::Written(_)
-            | Response::Performed(..)
-            | Response::Missing { .. } => None,
-        };
+        let take = |response| if let Response::Queried(response) = response { take(response) } else { None };
         let query = if self.reads_own_data { StandingQuery::of_own_data(query) } else { query };
-        self.call_in(self.scope, RequestBody::Query(query), deadline, take).await
+        self.call(RequestBody::Query(query), deadline, take).await
     }
+}
+
+fn take_names(response: QueryResponse) -> Option<(Vec<String>, Option<String>)> {
+    if let QueryResponse::Names { names, next } = response { Some((names, next)) } else { None }
 }
 
 fn take_conversations(response: QueryResponse) -> Option<(Vec<Conversation>, Option<Hlc>)> {

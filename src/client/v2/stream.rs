@@ -3,8 +3,8 @@
 use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use crate::messages::{DriverMessage, FeedBatch};
 use crate::session::FeedKey;
 use gaggle_base::id::VersionVector;
@@ -34,7 +34,7 @@ impl Client {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         let stop = CancellationToken::new();
         let feed = FeedKey(self.next_id());
-        let list = StreamRequest { key: self.key(), kind, scope: self.scope };
+        let list = StreamRequest { key: self.key(), kind };
         let command = DriverMessage::Follow { feed, list, since: since.clone(), batches: sender, stop: stop.clone() };
         // If the driver has ended, this drops the sender, and the stream ends at once.
         let _ = self.session.commands.send(command).await;

@@ -1,7 +1,7 @@
 //! The records of the caller's uploads. The files themselves travel through a gateway's HTTP API.
 
-use super::handle::Client;
 use crate::error::ClientError;
+use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::attachment::Attachment;

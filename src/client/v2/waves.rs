@@ -1,8 +1,7 @@
 //! Decides on spam waves. Only operators and processes of the cluster may do that; `by` is the moderator, if there is one.
 
-use super::handle::Client;
 use crate::error::ClientError;
-use gaggle_base::capability;
+use crate::handle::Client;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
@@ -47,8 +46,6 @@ impl Client {
         value: Value,
         by: Option<UserId>,
     ) -> Result<(), ClientError> {
-        // An older primary would ignore the record.
-        self.require(capability::WAVE_ORIGINS).await?;
         let name = if value == Value::On { "exclude_from_wave" } else { "include_in_wave" };
         let event = Event { by, ..Event::new(name).account(sender).detail(case.id.0.to_string()) };
         let op = Operation::set(Collection::WaveDismissal, RecordKey::Id(exception(case.id, sender)), value);

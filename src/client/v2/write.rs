@@ -2,15 +2,13 @@
 
 use std::pin::Pin;
 
-use super::handle::Client;
 use crate::error::ClientError;
-use crate::handle;
+use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::id::{InvalidName, RequestId};
+use gaggle_base::id::{InvalidName, RequestId, UserId};
 use gaggle_base::time::{DAY, Wall};
 use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 
 /// A clock that is so many seconds behind the cluster's is wrong.
@@ -20,8 +18,7 @@ const FAR_BEHIND: u64 = DAY.as_secs();
 #[derive(Debug)]
 #[must_use = "nothing is written before this is awaited"]
 pub struct WriteRequest<'a> {
-    client: &'a handle::Client,
-    scope: Scope,
+    client: &'a Client,
     op: Result<Operation, ClientError>,
     id: Option<RequestId>,
     ack: Option<AckLevel>,
@@ -56,16 +53,16 @@ impl<'a> IntoFuture for WriteRequest<'a> {
             let op = self.op?;
             let id = op.fixed_id().or(self.id).unwrap_or_else(|| self.client.new_request_id());
             let body = RequestBody::Execute { id, op, ack: self.ack };
-            self.client.call_in(self.scope, body, self.client.deadline(), take_written).await
+            self.client.call(body, self.client.deadline(), take_written).await
         })
     }
 }
 
-pub(crate) fn take_written(response: Response) -> Option<Written> {
+fn take_written(response: Response) -> Option<Written> {
     if let Response::Written(written) = response { Some(written) } else { None }
 }
 
-impl handle::Client {
+impl Client {
     /// A new idempotency key, which is valid even if this machine's clock is wrong.
     pub fn new_request_id(&self) -> RequestId {
         let keyed = self.act.as_ref().and_then(|act| act.next_id());
@@ -73,21 +70,19 @@ impl handle::Client {
     }
 
     /// A write whose arguments may have been invalid.
-    pub(crate) fn request(&self, scope: Scope, op: Result<Operation, InvalidName>) -> WriteRequest<'_> {
+    fn request(&self, op: Result<Operation, InvalidName>) -> WriteRequest<'_> {
         let op = op.map_err(|error| ClientError::Invalid(error.to_string()));
-        WriteRequest { client: self, scope, op, id: None, ack: None }
+        WriteRequest { client: self, op, id: None, ack: None }
     }
-}
 
-impl Client {
     /// Registers the identity under this name, or confirms that it has it. Each identity needs this once.
     pub fn login(&self, name: &str) -> WriteRequest<'_> {
-        self.request(self.scope, name.parse().map(Operation::register))
+        self.request(name.parse().map(Operation::register))
     }
 
     /// Posts a text, with the account's default visibility.
     pub fn post(&self, text: &str) -> WriteRequest<'_> {
-        self.request(self.scope, text.parse().map(Operation::post))
+        self.request(text.parse().map(Operation::post))
     }
 
     /// Follows an account. If it is locked, this sends a follow request.
@@ -102,13 +97,19 @@ impl Client {
 
     /// Prepares any write. It is sent when it is awaited. [`Operation`] has a constructor for each kind.
     pub fn write(&self, op: Operation) -> WriteRequest<'_> {
-        self.request(self.scope, Ok(op))
+        self.request(Ok(op))
     }
 
     /// Imports what another cluster exported, with the id that it had there. Only for operators, also
     /// [on behalf of an account](Self::on_behalf_of).
     pub async fn import(&self, id: RequestId, op: Operation) -> Result<Written, ClientError> {
-        self.call_in(self.scope, RequestBody::Replay { id, op }, self.deadline(), take_written).await
+        self.call(RequestBody::Replay { id, op }, self.deadline(), take_written).await
+    }
+
+    /// Revokes the key that this client uses.
+    pub async fn revoke_own(&self, key: UserId) -> Result<(), ClientError> {
+        // The response to an earlier attempt may have been lost.
+        self.write_unless(ErrorCode::NotRegistered, Operation::revoke_device(key)).await
     }
 
     /// A write for which the error `done` means that nothing is left to do.

@@ -22,7 +22,6 @@ use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{backdated, calendar, posts, records};
 use crate::social::transfer::dated_writes;
-use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{Origin, UserId, VersionVector};
 use gaggle_base::limits;
@@ -89,7 +88,7 @@ pub(super) fn place(
     payload: &Payload,
 ) -> Option<Hlc> {
     let effect_at = terms.effect_at?;
-    if cx.version < capability::LATE_ACTS || cx.rules.source != Source::Door || !may_be_placed(payload) {
+    if cx.rules.source != Source::Door || !may_be_placed(payload) {
         return None;
     }
     // While timestamps are far ahead of the clock, the time of arrival would precede much that has happened before it.

@@ -26,7 +26,6 @@ use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::transfer::{dated_writes, imported_ids};
 use crate::social::{graph, standing};
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, PublicKey, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -39,14 +38,11 @@ pub use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::credentials;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::account::Register;
 pub use gaggle_protocol::rejection::needs_upgrade;
-use gaggle_protocol::unknown_variant;
 
 /// A write request, before it has a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OperationRequest {
     /// The key that the caller proved.
     pub key: PublicKey,
@@ -56,8 +52,6 @@ pub struct OperationRequest {
     pub op: Operation,
     /// What the topology and the primary say.
     pub rules: AdmissionRules,
-    /// Which posts the client knows of.
-    pub scope: Scope,
     /// Who may read the site, and so learn from an error that a name exists.
     pub(crate) readers: Readers,
     /// Set if it is an app's act.
@@ -68,13 +62,12 @@ pub struct OperationRequest {
 
 impl OperationRequest {
     /// The request for an operation, from the holder of a key.
-    pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules, scope: Scope) -> Self {
+    pub fn from_parts(key: PublicKey, id: RequestId, op: Operation, rules: AdmissionRules) -> Self {
         Self {
             key,
             id,
             op,
             rules,
-            scope,
             readers: Readers::Everybody,
             terms: None,
             intent: Intent::Change,
@@ -118,20 +111,15 @@ pub(crate) fn admit(
 ) -> Result<Admitted, Refusal> {
     let is_import = request.rules.source == Source::Import;
     let dated = if let Operation::Dated(dated) = &request.op { Some(&**dated) } else { None };
-    if dated.is_some() && host.version < capability::BACKDATING {
-        return Err(needs_upgrade());
-    }
     let mut request = Cow::Borrowed(request);
     if is_import {
         let OperationRequest { key, id, op, .. } = request.to_mut();
         imported_ids::localize(rows, UserId::of(key), id, op)?;
     }
-    let OperationRequest { key, id, op, rules, scope, readers, terms, intent, site } = request.as_ref();
+    let OperationRequest { key, id, op, rules, readers, terms, intent, site } = request.as_ref();
     // An export names an account by its first key, which may be revoked by now.
     let user = if is_import { UserId::of(key) } else { writer(rows, key, rules.source, op)? };
     let AdmissionContext { held, wall, version, .. } = *host;
-    // Older processes would notify of a repeated like again.
-    let intent = if *intent == Intent::Act && version < capability::ACTS { Intent::Change } else { *intent };
     let cx = Context {
         rows,
         held,
@@ -141,10 +129,9 @@ pub(crate) fn admit(
         wall,
         rules,
         site: *site,
-        scope: *scope,
         readers: *readers,
         version,
-        intent,
+        intent: *intent,
     };
     let caller = caller(cx, op);
     let (owner, entry_id) = entry_key(cx, caller, op)?;
@@ -227,7 +214,6 @@ fn entry_key(cx: Context<'_>, caller: UserId, op: &Operation) -> Result<(UserId,
         Operation::Register(_) | Operation::Record(_) | Operation::Revision(_) | Operation::Dated(_) => {
             (caller, cx.id.clone())
         }
-        _ => unknown_variant(),
     })
 }
 
@@ -241,7 +227,6 @@ fn needs_account(op: &Operation, source: Source) -> bool {
         Operation::Register(_) => false,
         Operation::Record(record) => record_admission::needs_account(record, source),
         Operation::Post(_) | Operation::Revision(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => true,
-        _ => unknown_variant(),
     }
 }
 
@@ -269,7 +254,6 @@ fn payload(cx: Context<'_>, op: &Operation) -> Result<Payload, Refusal> {
         Operation::Revision(revision) => revise::admit(cx, revision).map(Payload::Revision),
         Operation::RemoveFollower(name) => graph::admit_removal(cx, name).map(Payload::Record),
         Operation::Dated(_) => Err(Refusal::new(ErrorCode::NotOperator, "only an import can set the time of a write")),
-        _ => unknown_variant(),
     }
 }
 
@@ -281,7 +265,6 @@ fn done_before(cx: Context<'_>, op: &Operation) -> Option<Accepted> {
             (revise::done_before(cx, revision).map(|entry| (entry.id(), entry.hlc))?, revision.post.request.to_string())
         }
         Operation::Post(_) | Operation::Record(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return None,
-        _ => unknown_variant(),
     };
     Some(Accepted { entry, hlc, user: cx.user, name })
 }
@@ -310,7 +293,6 @@ fn earlier(cx: Context<'_>, owner: UserId, row: &RequestRow<Payload>, op: &Opera
         Operation::Revision(revision) => vec![Payload::Revision(revision.clone())],
         Operation::RemoveFollower(_) => vec![Payload::Record(graph::removal(cx.user))],
         Operation::Dated(_) => Vec::new(),
-        _ => unknown_variant(),
     };
     let is_quote = matches!(op, Operation::Post(NewPost { quote: Some(_), .. }));
     let may_differ = cx.is_import() && (is_quote || imported_ids::referenced_post(&mut op.clone()).is_some());

@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use crate::dispatch::admission::needs_upgrade;
 use crate::replica::caching::cache::Cache;
 use crate::replica::caching::memo::{Cached, Memo, SharedCache};
 use crate::replica::meta;
@@ -28,7 +27,6 @@ use crate::social::transfer::export;
 use crate::social::viewer::Viewer;
 use crate::social::{federation, graph, moderation, notifications, records, timelines};
 use crate::tasks;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
@@ -37,21 +35,17 @@ use gaggle_base::topology::{EngineSettings, Readers};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::{RecordKey, Value};
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, Timeline};
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
-use gaggle_protocol::unknown_variant;
 
 /// A query, and who sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct QueryRequest {
     /// The hash of the key that the caller proved.
     pub key: UserId,
     /// The query.
     pub query: Query,
-    /// Which posts the caller can handle.
-    pub scope: Scope,
     /// Who may read the site.
     pub readers: Readers,
     /// The entries that the response reflects.
@@ -76,12 +70,11 @@ impl Cached for Authenticated {
 }
 
 impl QueryRequest {
-    /// A query of a caller that can handle all posts.
-    pub(crate) fn new(key: UserId, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
+    /// A query from the holder of a key.
+    pub fn new(key: UserId, query: Query, readers: Readers, high_watermark: VersionVector) -> Self {
         Self {
             key,
             query,
-            scope: Scope::All,
             readers,
             high_watermark,
             stable: Hlc::ZERO,
@@ -124,12 +117,6 @@ impl QueryRequest {
     }
 
     fn evaluate_standing(&self, view: View<'_>, user: UserId, query: &StandingQuery) -> Result<QueryResponse, Refusal> {
-        let is_new =
-            matches!(query, StandingQuery::Locked(_) | StandingQuery::Causes(_) | StandingQuery::FollowCounts(_));
-        let since = if is_new { capability::SANCTION_CAUSES } else { capability::STANDING };
-        if meta::version(view.rows) < since {
-            return Err(needs_upgrade());
-        }
         match query.own_data() {
             Some(query) => Self { query, ..self.clone() }.evaluate_with(&Unsuspended(view.rows), None),
             None => standing::read(view, user, query).map(QueryResponse::Value),
@@ -138,13 +125,14 @@ impl QueryRequest {
 
     fn evaluate_with(&self, rows: &dyn Rows, memo: Option<&Memo<'_>>) -> Result<QueryResponse, Refusal> {
         if matches!(self.query, Query::Version) {
-            return Ok(QueryResponse::Value(Value::of(&meta::version(rows))));
+            // It needs no account.
+            return Ok(version(rows));
         }
         let user = self.authenticate(rows, memo)?;
         let mut view = View::new(rows, &self.high_watermark);
         view.now = self.now;
         view.memo = memo;
-        let mut response = self.route(&Viewer::new(view, user, self.scope))?;
+        let mut response = self.route(&Viewer::new(view, user))?;
         if self.with_accounts {
             accounts::attached::attach(view, user, &mut response);
         }
@@ -164,19 +152,13 @@ impl QueryRequest {
             Query::SearchAccounts { text, after, .. } => directory::search(viewer, text, after),
             Query::Notifications { read, before, limit, .. } => notifications::read(viewer, *read, *before, *limit),
             Query::Related { accounts, before, limit, .. } => graph::lists::read(viewer, accounts, *before, *limit)?,
-            // A list must have one order at every host, or a client that fails over would lose its place.
-            Query::RelatedByTime(..) | Query::FollowedTagsByTime(_) | Query::Directory { .. }
-                if meta::version(rows) < capability::LISTS_BY_TIME =>
-            {
-                return Err(needs_upgrade());
-            }
             Query::RelatedByTime(of, range, last) => graph::lists::read_by_time(viewer, of, *range, last.as_deref())?,
             Query::FollowedTagsByTime(range) => graph::lists::followed_tags(viewer, *range),
             Query::Directory { order, offset, limit, .. } => ranking::read(viewer, *order, *offset, *limit),
             Query::AppToken(token) => QueryResponse::Value(view.value(*token, Collection::AppToken, &RecordKey::Own)),
             Query::Invites(now) => QueryResponse::Value(Value::of(&invites::open(view, *now))),
             Query::Mailboxes(text) => QueryResponse::Value(Value::of(&recovery::mailboxes(view, text))),
-            Query::Calendar if meta::version(rows) < capability::CALENDAR => return Err(needs_upgrade()),
+            Query::Version => version(rows),
             Query::Calendar => QueryResponse::Value(Value::of(&calendar::load(rows))),
             Query::Entrance(query) => crate::social::auth::sign_up_defences::read(view, user, query)?,
             Query::AutoDelete(query) => crate::social::personal::auto_delete::read(view, user, query)?,
@@ -191,8 +173,10 @@ impl QueryRequest {
             Query::Hashtags(prefix) => hashtags::search(viewer, prefix),
             Query::Personal(query) => crate::social::personal::read(viewer, query, self.stable, self.settings)?,
             Query::FollowedTags => hashtags::followed(view, user),
-            Query::Totals => QueryResponse::new_totals(rows.count(Table::Names), posts::unrestricted_count(rows)),
-            Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), self.scope.min(*scope))?,
+            Query::Totals => {
+                QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }
+            }
+            Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), *scope)?,
             Query::Conversations { before, limit, .. } => conversations::list(viewer, *before, *limit),
             Query::Conversation(id) => conversations::one(viewer, *id),
             Query::MediaFiles(owner, id, now) => {
@@ -206,7 +190,6 @@ impl QueryRequest {
             Query::Standing(query) => self.evaluate_standing(view, user, query)?,
             Query::SitePictures => QueryResponse::Value(Value::of(&branding::read(view))),
             Query::ClusterRecords(collection, after) => records::cluster::read(view, user, *collection, *after)?,
-            _ => unknown_variant(),
         })
     }
 }
@@ -251,17 +234,21 @@ fn read_app(view: View<'_>, app: UserId) -> Result<Value, Refusal> {
 fn who_am_i(view: View<'_>, user: UserId) -> Result<QueryResponse, Refusal> {
     let (_, row) = profile::registration(view, user).ok_or_else(devices::not_registered)?;
     let name = names::shown_or_id(view.rows, user);
-    Ok(QueryResponse::new_who_am_i(name, row.registered.name, row.registered.key))
+    Ok(QueryResponse::WhoAmI { name, registered: row.registered.name, key: row.registered.key })
+}
+
+fn version(rows: &dyn Rows) -> QueryResponse {
+    QueryResponse::Value(Value::of(&meta::version(rows)))
 }
 
 /// The profile with a name, or the viewer's own. A gateway reads that to authenticate a token.
 fn one_profile(viewer: &Viewer<'_>, name: Option<&str>) -> Result<QueryResponse, Refusal> {
-    let &Viewer { view, user, scope, .. } = viewer;
+    let &Viewer { view, user, .. } = viewer;
     let profile = match name {
         Some(name) => profile::read(viewer, accounts::resolve(view, name)?),
-        None => profile::cached(view, user, Some(scope)),
+        None => profile::cached(view, user, Some(user)),
     };
-    Ok(QueryResponse::new_profiles(vec![profile.ok_or_else(devices::not_registered)?], None))
+    Ok(QueryResponse::Profiles { profiles: vec![profile.ok_or_else(devices::not_registered)?], next: None })
 }
 
 /// Profiles as an anonymous reader sees them, because gateways share them among their users.
@@ -269,7 +256,7 @@ fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
     let read = |user| profile::cached(view, user, None);
     let mut seen = BTreeSet::new();
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
-    QueryResponse::new_profiles(users.filter(|user| seen.insert(*user)).filter_map(read).collect(), None)
+    QueryResponse::Profiles { profiles: users.filter(|user| seen.insert(*user)).filter_map(read).collect(), next: None }
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]

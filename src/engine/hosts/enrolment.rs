@@ -27,7 +27,8 @@ fn grant(cx: Context<'_>) -> Option<Grant> {
 pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record, Refusal> {
     let invalid = || bad_request("this is not the enrolment that the token allows");
     let (grant, member) = grant(cx).zip(request.value.get::<Member>()).ok_or_else(invalid)?;
-    let record = Record::from_parts(request.collection, RecordKey::Id(member.id()), request.value.clone());
+    let record =
+        Record { collection: request.collection, key: RecordKey::Id(member.id()), value: request.value.clone() };
     policy::check(&record, operator_id()).map_err(bad_request)?;
     if request.key != RecordKey::Id(member.id()) {
         return Err(invalid());

@@ -18,7 +18,7 @@ pub struct Roster {
     /// The ids of removed members and revoked tokens.
     #[n(1)]
     pub removed: BTreeSet<UserId>,
-    /// Every change of an address. Since version 10.
+    /// Every change of an address.
     #[cbor(n(2), default)]
     pub relocations: BTreeSet<Relocation>,
 }

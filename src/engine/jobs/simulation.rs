@@ -12,12 +12,15 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use super::{Reach, ScheduledPost, Scheduler, Task, Turns};
+use crate::dispatch::admission::OperationRequest;
 use crate::replica::keys;
+use crate::replica::memory_tables::Tables;
+use crate::replica::meta::WriterMark;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::service::admission::{AdmissionRules, OperationRequest, Source};
-use crate::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
-use crate::service::log::read_log;
-use crate::service::tables::Tables;
+use crate::service;
+use crate::service::read_log;
+use crate::service::{Write, WriteId, WriteOutcome};
+use crate::social::context::{AdmissionRules, Source};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -115,13 +118,13 @@ fn set(key: UserId, value: Value) -> Operation {
 impl Host {
     fn new(number: usize) -> Self {
         let mut rows = Tables::default();
-        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_7 };
-        let epoch = commit::take_epoch(&mut rows, &mark).epoch;
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: 7 };
+        let epoch = service::take_epoch(&mut rows, &mark).epoch;
         Self { rows, epoch, scheduler: scheduler(number), steps: VecDeque::new() }
     }
 
     fn held(&self) -> VersionVector {
-        commit::store_state(&self.rows).vector
+        service::store_state(&self.rows).vector
     }
 
     /// `None` if the host has never heard of it, and `Some(None)` if it is removed.
@@ -157,11 +160,7 @@ impl World {
         for host in 0..HOSTS {
             let incarnation = 16 + u32::try_from(host).unwrap();
             world.write(host, Write::SetOrigin(Origin { host: format!("h{host}").parse().unwrap(), incarnation }));
-            let version = if is_old(seed) || mutant == Some(Mutant::NoWithdrawal) {
-                limits::VERSION_9
-            } else {
-                limits::VERSION_10
-            };
+            let version = if is_old(seed) || mutant == Some(Mutant::NoWithdrawal) { 9 } else { 10 };
             world.write(host, Write::RaiseVersion(version));
         }
         world.request(0, KEY, None, Operation::register("ann".parse().unwrap())).unwrap();
@@ -186,7 +185,7 @@ impl World {
         self.now.0 += 1_000;
         let wall = self.clock(host);
         let Host { rows, epoch, .. } = &mut self.hosts[host];
-        commit::commit(rows, *epoch, wall, &[(WriteId(0), write)]).unwrap().outcomes.pop().unwrap().1
+        service::commit(rows, *epoch, wall, &[(WriteId(0), write)]).unwrap().outcomes.pop().unwrap().1
     }
 
     fn request(
@@ -199,8 +198,7 @@ impl World {
         self.requests += 1;
         let id = id.unwrap_or_else(|| format!("r{}", self.requests).parse().unwrap());
         let rules = AdmissionRules { source: Source::Door, ..AdmissionRules::default() };
-        let request =
-            OperationRequest::from_parts(key, id, op, rules, gaggle_protocol::model::requests::query::Scope::All);
+        let request = OperationRequest::from_parts(key, id, op, rules);
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|accepted| accepted.entry)
     }
@@ -394,7 +392,7 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
     if !is_old(seed) {
         world.check_revoked()?;
     }
-    let digest = |host: &Host| commit::store_state(&host.rows).digest;
+    let digest = |host: &Host| service::store_state(&host.rows).digest;
     assert!(world.hosts.iter().all(|host| digest(host) == digest(&world.hosts[0])), "seed {seed}: the hosts differ");
     Ok(world.intents.iter().filter(|intent| intent.entries.len() > 1).count())
 }

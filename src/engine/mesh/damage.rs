@@ -11,7 +11,7 @@
 
 use std::time::Duration;
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::salvage::Salvage;
 use crate::wire::files::Replica;
 use crate::wire::repair::Handover;
@@ -21,7 +21,6 @@ use gaggle_base::time::Wall;
 
 /// What the runtime's upkeep of the store reports to the node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Upkeep {
     /// The probe of the disk is overdue, or has failed.
     ProbeLate,

@@ -5,16 +5,18 @@
 
 use std::net::IpAddr;
 
+use crate::dispatch::query::QueryRequest;
 use crate::mesh::damage::Upkeep;
 use crate::mesh::share::Share;
-use crate::service::answer::QueryRequest;
-use crate::service::commit::{Committed, Fenced, LogRead, StoreState, Write, WriteId};
-use crate::service::feed::{FeedStep, LiveRead, StreamStep, StreamSubscription, Subscription};
-use crate::service::log_digest::{Compared, LogDigest};
-use crate::service::query::{Query, QueryResult};
-use crate::service::repair::{Finding, RepairRequest};
-use crate::service::snapshot::Chunk;
-use crate::wire::client::{ActTerms, FeedFrame, Followed, Request, ServerFrame};
+use crate::replica::commit::Fenced;
+use crate::replica::log::LogRead;
+use crate::replica::log_digest::{Compared, LogDigest};
+use crate::replica::meta::StoreState;
+use crate::replica::repair::{Finding, RepairRequest};
+use crate::replica::snapshot::Chunk;
+use crate::service::{Committed, Write, WriteId};
+use crate::social::timelines::streams::{LiveRead, StreamStep, StreamSubscription};
+use crate::wire::client::{ActTerms, FeedFrame, Request, ServerFrame};
 use crate::wire::events::Event;
 use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Heartbeat, Life, Pulse};
@@ -24,7 +26,6 @@ use gaggle_base::id::{
     ClientId, Epoch, FeedId, HostId, Origin, ProcessId, PublicKey, Seq, SessionToken, VersionVector,
 };
 use gaggle_base::time::ClockBounds;
-use gaggle_base::topology::Readers;
 use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
@@ -153,19 +154,6 @@ pub enum Input {
         /// The request.
         request: Request,
     },
-    /// A client opened a feed, which is a stream of protocol version 1.
-    FeedOpened {
-        /// The client.
-        client: ClientId,
-        /// The feed, numbered by the shell.
-        feed: FeedId,
-        /// What the feed delivers.
-        list: Followed,
-        /// What the client has seen.
-        token: SessionToken,
-        /// Where the feed begins.
-        since: VersionVector,
-    },
     /// A feed's last frame was handed to the network, so the node may send the next one.
     FeedWritten {
         /// The feed.
@@ -232,26 +220,6 @@ pub enum Input {
         /// The result of the comparison.
         compared: Compared,
     },
-    /// The result of `Query`.
-    QueryDone {
-        /// The client.
-        client: ClientId,
-        /// The request's number.
-        number: u64,
-        /// The epoch in the transaction that evaluated the query.
-        epoch: Epoch,
-        /// The response.
-        result: QueryResult,
-    },
-    /// The result of `ReadFeeds`.
-    FeedsRead {
-        /// The read.
-        read: ReadId,
-        /// The epoch in the transaction that read the feeds.
-        epoch: Epoch,
-        /// The step of each feed and the cursor reached, or why all of them end.
-        result: Result<(Vec<FeedStep>, VersionVector), Refusal>,
-    },
     /// The shell has measured the disk.
     DiskSpace {
         /// The free space in bytes.
@@ -265,7 +233,7 @@ pub enum Input {
     Terminate,
     /// This process's report has changed.
     Reported(ProcessReport),
-    /// A client opened a version 2 stream.
+    /// A client opened a stream.
     StreamOpened {
         /// The client.
         client: ClientId,
@@ -419,32 +387,6 @@ pub enum Output {
         /// Its digests.
         told: Vec<LogDigest>,
     },
-    /// Evaluate a version 1 query; followed by `QueryDone`.
-    Query {
-        /// The client.
-        client: ClientId,
-        /// The request's number.
-        number: u64,
-        /// The entries that the response may show.
-        high_watermark: VersionVector,
-        /// Who may read.
-        readers: Readers,
-        /// The query.
-        query: Query,
-        /// The queue that it waits in.
-        length: Length,
-    },
-    /// Advance version 1 streams; followed by `FeedsRead`. A node emits `ReadStreams` instead.
-    ReadFeeds {
-        /// The read.
-        read: ReadId,
-        /// The cursor of all these feeds.
-        from: VersionVector,
-        /// How far they may advance.
-        high_watermark: VersionVector,
-        /// The feeds.
-        feeds: Vec<Subscription>,
-    },
     /// Kill a stopped or hung sibling that blocks the store.
     Kill {
         /// The sibling.
@@ -455,7 +397,7 @@ pub enum Output {
         /// The error, or `None` for an orderly exit.
         failure: Option<String>,
     },
-    /// Evaluate a version 2 query; followed by `Evaluated`.
+    /// Evaluate a query; followed by `Evaluated`.
     Evaluate {
         /// The client.
         client: ClientId,
@@ -466,7 +408,7 @@ pub enum Output {
         /// The queue that it waits in.
         length: Length,
     },
-    /// Advance streams of either protocol; followed by `StreamsRead`.
+    /// Advance streams; followed by `StreamsRead`.
     ReadStreams {
         /// The read.
         read: ReadId,
@@ -493,7 +435,7 @@ pub enum Output {
         /// The request.
         request: RepairRequest,
     },
-    /// Advance the streams that keep up, with the process's [`StreamIndex`](crate::service::feed::StreamIndex);
+    /// Advance the streams that keep up, with the process's [`StreamIndex`](crate::social::timelines::streams::StreamIndex);
     /// followed by `StreamsRead`.
     ReadLiveStreams {
         /// The read.

@@ -43,10 +43,11 @@ use crate::mesh::requests::director::Director;
 use crate::mesh::requests::feeds::NewFeed;
 use crate::mesh::requests::sessions::Sessions;
 use crate::mesh::serving::Serving;
-use crate::service::commit::{Committed, EntryBatch, StoreState, WriteId};
-use crate::service::step_from_v1;
+use crate::replica::log::EntryBatch;
+use crate::replica::meta::StoreState;
+use crate::service::{Committed, WriteId};
 use crate::wire::Versions;
-use crate::wire::client::{Response, ServerFrame, StreamRequest};
+use crate::wire::client::{ServerFrame, StreamRequest};
 use crate::wire::heartbeat::Duty;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::id::{Epoch, HostId, ProcessId};
@@ -54,7 +55,6 @@ use gaggle_base::limits;
 use gaggle_base::steady::SteadyClock;
 use gaggle_base::time::{Hlc, Instant, Now};
 use gaggle_base::topology::{Role, Topology};
-use gaggle_protocol::model::requests::query::Scope;
 
 mod clients;
 mod clocks;
@@ -292,11 +292,8 @@ impl Node {
             Input::ClientIdentified { client, share } => self.sessions.on_identified(client, share),
             Input::Client { client, request } => self.on_request(now, client, request, None, out),
             Input::Act { client, request, terms } => self.on_request(now, client, request, Some(terms), out),
-            Input::FeedOpened { client, feed, list, token, since } => {
-                self.on_feed(now, NewFeed { id: feed, client, request: list.into(), seen: token.vector, since }, out);
-            }
             Input::StreamOpened { client, feed, key, kind, token, since } => {
-                let request = StreamRequest { key, kind, scope: Scope::All };
+                let request = StreamRequest { key, kind };
                 self.on_feed(now, NewFeed { id: feed, client, request, seen: token.vector, since }, out);
             }
             Input::FeedWritten { feed } => {
@@ -328,14 +325,8 @@ impl Node {
             Input::ReadFailed { read } => self.relay.on_read_failed(now.mono, read, out),
             Input::DigestsRead { read, digests } => self.relay.on_digests_read(read, &digests, out),
             Input::DigestsCompared { with, compared } => self.reports.on_compared(with, compared),
-            Input::QueryDone { client, number, epoch, result } => {
-                self.on_query_done(now, client, number, epoch, result.map(Response::Answer), out);
-            }
             Input::Evaluated { client, number, epoch, result } => {
-                self.on_query_done(now, client, number, epoch, result.map(Response::Queried), out);
-            }
-            Input::FeedsRead { read, epoch, result } => {
-                self.on_streams_read(now, read, epoch, result.map(|(steps, cursor)| step_from_v1(steps, cursor)), out)
+                self.on_query_done(now, client, number, epoch, result, out);
             }
             Input::StreamsRead { read, epoch, result } => self.on_streams_read(now, read, epoch, result, out),
             Input::DiskSpace { free, size } => self.on_disk_space(free, size, out),
@@ -360,8 +351,7 @@ impl Node {
     /// - turns "not found" errors into `Behind` if another host may have the data,
     /// - notifies clients if this process has started or stopped serving,
     /// - reports the last write to the disk monitor,
-    /// - puts the host's time into each response's token,
-    /// - drops messages that are too new for their recipient.
+    /// - puts the host's time into each response's token.
     fn amend_outputs(&mut self, now: Now, first: usize, out: &mut Outputs) {
         self.redirect_not_found(now.mono, &mut out[first..]);
         self.sessions.on_serving(self.serving.open_epoch(), self.duties.epoch(), out);
@@ -377,8 +367,6 @@ impl Node {
                 token.hlc = time;
             }
         }
-
-        out.extract_if(first.., |output| is_too_new(output, &self.reports)).for_each(drop);
     }
 
     /// Handles this node's messages to itself until there are none, then amends the outputs.
@@ -571,11 +559,6 @@ impl Node {
         self.phase = Phase::Gone;
         out.push(Output::Exit { failure: Some(reason) });
     }
-}
-
-/// Whether an output is a message that its recipient would not understand.
-fn is_too_new(output: &Output, reports: &Reports) -> bool {
-    matches!(output, Output::Send { to, message } if message.since() > reports.version_of(*to))
 }
 
 /// The error message of a program that is older than its store's cluster version.

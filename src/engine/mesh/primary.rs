@@ -55,12 +55,12 @@ use crate::mesh::requests::person_budget::PersonBudget;
 use crate::mesh::requests::person_reads::PersonReads;
 use crate::mesh::requests::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::mesh::share::Share;
-use crate::service::commit::{Committed, StoreState, Write, WriteId};
+use crate::replica::meta::StoreState;
+use crate::service::{Committed, Write, WriteId};
 use crate::wire::client::{Outcome, Response, ServerFrame, Written};
 use crate::wire::heartbeat::HostView;
 use crate::wire::peer::SenderMessage;
 use gaggle_base::budget::Counts;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::limits;
@@ -207,7 +207,7 @@ impl Primary {
 
     /// Commits an empty write as a barrier: when it returns, the results of all earlier writes are known.
     pub(crate) fn commit_barrier(&mut self, out: &mut Outputs) -> WriteId {
-        self.writer.persist(Write::Truncate(VersionVector::new()), out)
+        self.writer.persist(Write::Barrier, out)
     }
 
     /// Commits writes that were salvaged from a damaged store, unless they would interrupt a snapshot.
@@ -304,7 +304,7 @@ impl Primary {
 
         let purge = Pass::Purge(measured, agreement == Agreement::All);
         self.maintenance.purge(now, purge, &self.progress, &mut self.writer, out);
-        if agreement == Agreement::All && self.store_state.version >= capability::COMPACTION {
+        if agreement == Agreement::All {
             self.maintenance.compact(now, measured, &self.progress, &mut self.writer, out);
         }
     }
@@ -515,9 +515,7 @@ impl Primary {
             return self.receiver.close_all(out);
         }
 
-        if self.store_state.version >= capability::REPAIR {
-            self.forks.on_message(now, relay, host, &message, &self.store_state.vector, out);
-        }
+        self.forks.on_message(now, relay, host, &message, &self.store_state.vector, out);
         self.receiver.handle_message(now, (relay, host), stream, message, &mut self.writer, out);
     }
 

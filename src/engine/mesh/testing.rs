@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 
 use crate::mesh::node::{Node, NodeConfig};
-use crate::service::commit::{Committed, StoreDisk, StoreState, WriteId, WriteOutcome};
+use crate::replica::meta::{StoreDisk, StoreState};
+use crate::service::{Committed, WriteId, WriteOutcome};
 use crate::wire::Versions;
 use crate::wire::heartbeat::{Fitness, HostRecord};
 use gaggle_base::id::{Digest, Epoch, HostId, Origin, ProcessId, Seq, VersionVector};

@@ -7,11 +7,9 @@
 //! The invariant is that the effect of one request never replaces that of another. A request's earliest timestamp wins every
 //! merge, so the replicas agree on the moves too.
 
-use crate::replica::meta;
 use crate::replica::payload::{Carrier, Cause, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows};
-use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 
@@ -24,7 +22,6 @@ pub(super) fn avoid<P: Payload>(rows: &dyn Rows, user: UserId, id: &RequestId, r
         && let Some(first) = row.entries.first()
         && !first.is_backdated
         && is_key_taken(rows, user, id, row)
-        && meta::version(rows) >= capability::DISTINCT_IDS
         && let Some(earlier) = first.hlc.0.checked_sub(ticks_back(id, first.hlc))
     {
         row.entries.insert(0, Carrier { hlc: Hlc(earlier), ..first.clone() });

@@ -29,7 +29,6 @@ use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::sweep::LostDelete;
 use crate::replica::trim::{self, RetentionLimits};
 use crate::replica::{erasure, fork, keys, merge, request_age, sweep};
-use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{EntryId, Epoch, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -343,14 +342,10 @@ impl<'a, P: Payload> Commit<'a, P> {
 
     /// Raises the cluster version. It never falls.
     pub(crate) fn raise_version(&mut self, version: u16) {
-        // This is quick for a site that has not federated yet.
-        if self.meta.version < capability::ERASURE && version >= capability::ERASURE {
-            self.index_erasable();
-        }
         self.meta.version = self.meta.version.max(version);
     }
 
-    /// Completes the index of erasable requests. This needs cluster version 12.
+    /// Completes the index of erasable requests.
     pub(crate) fn index_erasable(&mut self) {
         erasure::complete_index::<P>(&mut self.rows);
     }

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::replica::keys::Timestamp;
 use crate::replica::payload::{Carrier, MergeAction, Payload};
-use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, RequestId, Seq, UserId, VersionVector};
@@ -17,7 +16,6 @@ use gaggle_base::time::Hlc;
 
 /// One write, as the primary of its origin committed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Entry<P> {
     /// Its origin and sequence number.
     pub id: EntryId,
@@ -84,11 +82,14 @@ pub(crate) fn as_news<P: Payload>(entry: &Entry<P>) -> Cow<'_, Entry<P>> {
     }
 }
 
-/// The cluster version since which every process understands an entry.
+/// The version of the entries that may be longer than [`limits::ENTRY_BYTES_MAX`].
+pub(crate) const LONG_SINCE: u16 = 16;
+
+/// The version that introduced an entry's kind.
 pub(crate) fn since<P: Payload>(entry: &Entry<P>) -> u16 {
     let by_date = match entry.backdated {
-        Some(_) if entry.is_late_act => capability::LATE_ACTS,
-        Some(_) => capability::BACKDATING,
+        Some(_) if entry.is_late_act => 17,
+        Some(_) => 9,
         None => 0,
     };
     entry.payload.since().max(by_date)
@@ -144,7 +145,7 @@ pub fn encode<P: Payload>(entry: &Entry<P>) -> Result<Vec<u8>, EntryError> {
     }
 
     // Older releases reject long entries, so only a kind that they do not know anyway may be long.
-    if bytes.len() > limits::ENTRY_BYTES_MAX && since(entry) < capability::LONG_TEXTS {
+    if bytes.len() > limits::ENTRY_BYTES_MAX && since(entry) < LONG_SINCE {
         return Err(EntryError::TooLong(bytes.len()));
     }
     check_length(&bytes)?;

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk, decode, encode};
-use crate::replica::{digest, keys};
+use crate::replica::{digest, erasure, keys};
+use gaggle_base::capability::VERSION_OLDEST;
 use gaggle_base::id::{Digest, Epoch, Origin, ProcessId, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 
@@ -196,16 +197,17 @@ pub fn version(rows: &dyn Rows) -> u16 {
     single(rows, VERSION).unwrap_or_default()
 }
 
-/// The cluster version of a new store. Its host may join an older cluster, so every release must support this version.
-const INITIAL_VERSION: u16 = 2;
-
 /// Increments the epoch, which fences off all earlier writers, and records the new writer.
+///
+/// It also raises a new or older store to the oldest version that this build speaks. That needs no agreement, because
+/// the handshake rejects every peer below it. Only the fence makes it safe: until now, an older sibling could write.
 pub fn take_epoch<P: Payload>(rows: &mut dyn RowsMut, writer: &WriterMark) -> StoreState {
     let before = Meta::load(rows);
     let mut after = before.clone();
     after.epoch = before.epoch.next();
-    if before.epoch == Epoch::ZERO {
-        after.version = writer.version.min(INITIAL_VERSION);
+    if before.version < VERSION_OLDEST {
+        erasure::complete_index::<P>(rows);
+        after.version = VERSION_OLDEST;
     }
 
     after.save(&before, rows);
@@ -310,7 +312,7 @@ impl Meta {
             trim: self.trim,
             unheld: self.unheld.vector.clone(),
             version: self.version,
-            is_index_due: P::is_index_due(rows, self.version, entries),
+            is_index_due: P::is_index_due(rows, entries),
             disk: StoreDisk::default(),
         }
     }

@@ -113,8 +113,8 @@ pub trait Payload: Clone + Eq + Debug + Serialize + DeserializeOwned {
         old: Known<'_, Self>,
         new: Known<'_, Self>,
     );
-    /// Whether background indexing has work, given the cluster version and the number of entries.
-    fn is_index_due(rows: &dyn Rows, version: u16, entries: u64) -> bool;
+    /// Whether background indexing has work, given the number of entries.
+    fn is_index_due(rows: &dyn Rows, entries: u64) -> bool;
 }
 
 /// How an entry changes the tables.
@@ -144,7 +144,6 @@ pub enum Scope {
 
 /// Some entries of one block of a log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct EntrySet {
     pub(crate) origin: Origin,
     pub(crate) block: u64,

@@ -20,7 +20,6 @@ use crate::replica::payload::{Lifetime, MergeAction, Payload};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::replica::{keys, merge};
-use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::id::{Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -174,7 +173,6 @@ impl<P: Payload> ChunkRows<P> {
         for KnownRequest { user, request, row } in self.requests {
             for entry in row.carriers() {
                 meta.hlc = meta.hlc.max(entry.hlc);
-                meta.version = meta.version.max(if entry.is_backdated { capability::BACKDATING } else { 0 });
             }
             meta.version = meta.version.max(row.payload.as_ref().map_or(0, P::since));
             merge::merge(rows, meta.trim, user, &request, row);

@@ -1,9 +1,8 @@
-//! The microblog on a replica: what a store commits, and what a read transaction computes, for either protocol.
+//! The microblog on a replica: what a store commits, and what a read transaction computes.
 //!
 //! This joins the replication engine (`replica`) with the microblog (`social`). It is pure, like both: the same code runs
-//! on LMDB, in memory and in the simulator. The public modules below keep the paths and signatures of the first release.
+//! on LMDB, in memory and in the simulator.
 
-mod compat;
 pub mod faults;
 mod read;
 pub mod salvage;
@@ -14,5 +13,7 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
-pub use compat::*;
-pub(crate) use read::step_from_v1;
+pub use read::{read_chunk, read_log, read_missed, store_state};
+pub use write::{
+    AdmissionResult, Committed, Write, WriteId, WriteOutcome, commit, commit_in_blocks, forget_origin, take_epoch,
+};

@@ -29,24 +29,21 @@ use crate::social::admission::implied_writes::Implied;
 use crate::social::auth::devices;
 use crate::social::compaction::CompactionStep;
 use crate::social::compaction::revealed_posts;
-use crate::social::context::{AdmissionRules, Source};
+use crate::social::context::Source;
 use crate::social::federation::{accounts, merges, orphans};
 use crate::social::former;
 use crate::social::moderation::waves;
 use crate::social::tables::search_state::SearchState;
 use crate::social::tables::{calendar, derived};
 use crate::social::timelines::repair_notices;
-use crate::wire::v1::write::WriteOp;
-use crate::wire::v1_entry::Entry;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::{ErrorCode, Refusal};
-use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, RequestId, UserId, VersionVector};
+use gaggle_base::id::{EntryId, Epoch, Origin, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::cluster::calendar::Calendar;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::requests::act::ActTerms;
-use gaggle_protocol::model::requests::query::Scope;
 
 /// A write on its way to the store, numbered by the process that made it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,8 +56,8 @@ pub struct WriteId(pub u64);
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "the large variant is the frequent one")]
 pub enum Write {
-    /// A version 1 request of a client.
-    Request(WriteRequest),
+    /// Changes nothing. When its outcome arrives, those of all earlier writes are known.
+    Barrier,
     /// Entries of another host. Held ones are skipped. After a gap or a missing dependency, the rest wait.
     Batch(EntryBatch),
     /// A part of another host's snapshot. After the last part, the log continues after what all parts held.
@@ -100,7 +97,7 @@ impl Write {
             Self::Repair(_) | Self::TruncateFork(_) => true,
             Self::Batch(_) | Self::Snapshot(_) | Self::Trim(_) | Self::Sweep | Self::Index | Self::Compact(_) => true,
             Self::CorrectClock(_) => true,
-            Self::Request(_) | Self::Operation(_) | Self::Command(_) => false,
+            Self::Barrier | Self::Operation(_) | Self::Command(_) => false,
             Self::SetOrigin(_) | Self::Truncate(_) | Self::RaiseVersion(_) => false,
         }
     }
@@ -179,8 +176,7 @@ pub fn commit_in_blocks(
     let calendar = calendar::load(&commit.rows);
     let mut writer = Writer { commit, calendar, block, wasted: BTreeMap::new(), lookups: 0 };
     let stamps = act_order::stamps(wall, writes.iter().map(|(_, write)| gateway_terms(write)));
-    let version = writer.commit.meta().version;
-    waves::rules::begin(&mut writer.commit.rows, version, stamps.iter().copied().fold(wall, Wall::min));
+    waves::rules::begin(&mut writer.commit.rows, stamps.iter().copied().fold(wall, Wall::min));
     let outcomes = writes.iter().zip(stamps).map(|((id, write), stamp)| (*id, writer.write(write, stamp))).collect();
     let changed = writer.commit.rows.take_touched();
     if !changed.is_empty() {
@@ -220,7 +216,7 @@ impl Writer<'_> {
         self.stamp_with(stamp);
         let commit = &mut self.commit;
         let result = match write {
-            Write::Request(request) => return WriteOutcome::Request(self.operation(&request.clone().into())),
+            Write::Barrier => Ok(()),
             Write::Operation(request) => return WriteOutcome::Request(self.operation(request)),
             Write::Command(request) => return WriteOutcome::Command(self.command(request)),
             Write::Batch(batch) => {
@@ -261,9 +257,8 @@ impl Writer<'_> {
                 commit.raise_version(*version);
                 Ok(())
             }
-            Write::Index if derived::is_due(&commit.rows, commit.meta().version) => {
-                let version = commit.meta().version;
-                derived::step(&mut commit.rows, version, to_usize(self.block));
+            Write::Index if derived::is_due(&commit.rows) => {
+                derived::step(&mut commit.rows, to_usize(self.block));
                 Ok(())
             }
             Write::Index => {
@@ -342,45 +337,4 @@ impl Writer<'_> {
             }
         }
     }
-}
-
-/// A version 1 write request, before it has a place in any log.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WriteRequest {
-    /// The key that the caller proved.
-    pub key: PublicKey,
-    /// The idempotency key.
-    pub id: RequestId,
-    /// What is requested.
-    pub op: WriteOp,
-    /// What the topology and the primary say.
-    pub rules: AdmissionRules,
-}
-
-impl From<WriteRequest> for OperationRequest {
-    fn from(WriteRequest { key, id, op, rules }: WriteRequest) -> Self {
-        Self::from_parts(key, id, op.into(), rules, Scope::Unrestricted)
-    }
-}
-
-/// The outcome of a version 1 request that is not rejected.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Admission {
-    /// A new entry. After it is applied, [`accepted`] gives the response.
-    New(Entry),
-    /// An earlier entry has had the effect.
-    Known(Accepted),
-}
-
-/// Turns a version 1 request into an entry, or finds the earlier one.
-pub fn admit(rows: &dyn Rows, context: &AdmissionContext<'_>, request: &WriteRequest) -> Result<Admission, Refusal> {
-    match admission::admit(rows, context, context.wall, &request.clone().into())? {
-        Admitted::New(entry, ..) => entry.into_v1().map(Admission::New).ok_or_else(admission::needs_upgrade),
-        Admitted::Known(accepted) => Ok(Admission::Known(accepted)),
-    }
-}
-
-/// The response to the request that created this entry, which is applied by now.
-pub fn accepted(rows: &dyn Rows, entry: &Entry) -> Accepted {
-    admission::accepted(rows, &entry.clone().into(), entry.user)
 }

@@ -9,7 +9,6 @@ use gaggle_base::topology::{Readers, Registration};
 use gaggle_protocol::model::job::job_account;
 use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::act::ActTerms;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::TextLimit;
 pub(crate) use gaggle_protocol::rejection::bad_request;
 
@@ -91,8 +90,6 @@ pub struct Context<'a> {
     pub wall: Wall,
     pub rules: &'a AdmissionRules,
     pub(crate) site: SiteRules,
-    /// Which posts the client knows of.
-    pub scope: Scope,
     /// Who may read the site.
     pub readers: Readers,
     /// The version that every process of the cluster understands.
@@ -121,12 +118,7 @@ impl<'a> Context<'a> {
         if self.is_import() || self.is_job() {
             return TextLimit::of_site(Some(limits::LONG_POST_CHARS_MAX));
         }
-        TextLimit::of_site(self.site.settings.post_chars).at_version(self.version)
-    }
-
-    /// The limit that holds at the cluster's version: an earlier one, or the wider one of version 17.
-    pub(crate) fn widened(&self, earlier: usize, wide: usize) -> usize {
-        if self.version >= gaggle_base::capability::WIDE_LIMITS { wide } else { earlier }
+        TextLimit::of_site(self.site.settings.post_chars)
     }
 
     /// Whether a gateway writes what another server has sent.

@@ -10,9 +10,9 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
-use crate::replica::{keys, meta};
 use crate::social::moderation::Hidden;
 use crate::social::tables::boosts;
 use crate::social::tables::derived::{self, Count, Derived, Index};
@@ -237,7 +237,7 @@ fn each_row(rows: &dyn Rows, table: Table, prefix: &[u8], mut visit: impl FnMut(
 /// Describes how a store's derived rows differ from a recount and from a rebuild. It reads the whole store, so it is for
 /// tests. Returns `None` while the rows are being built or updated.
 pub fn verify(rows: &dyn Rows) -> Option<Vec<String>> {
-    Derived::open(rows).filter(|_| !derived::is_due(rows, meta::version(rows)))?;
+    Derived::open(rows).filter(|_| !derived::is_due(rows))?;
     let counters = [Counter::new(rows), Counter { derived: OnceCell::from(None), ..Counter::new(rows) }];
     let mut differences = Vec::from_iter(compare(&counters, &"reactions", |counter| counter.reactions(&[])));
     for user in Ids::accounts(rows).descending(None) {

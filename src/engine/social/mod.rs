@@ -35,3 +35,5 @@ pub mod tables;
 pub mod timelines;
 pub(crate) mod transfer;
 pub(crate) mod viewer;
+
+pub use auth::devices::named_speaker;

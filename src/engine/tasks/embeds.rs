@@ -1,6 +1,5 @@
 //! The jobs that posts and votes cause: the end of a poll, the preview of a link, and the search for animations.
 
-use crate::replica::meta;
 use crate::social::dates;
 use crate::social::posts::links;
 use crate::social::posts::polls;
@@ -8,7 +7,6 @@ use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records, remote};
 use crate::social::viewer::embeds;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::activity_id;
@@ -18,7 +16,6 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{PostId, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::remote::ENDLESS_POLL_SECONDS;
-use gaggle_protocol::unknown_variant;
 
 /// The jobs of an entry.
 ///
@@ -55,7 +52,6 @@ pub(super) fn jobs(view: View<'_>, entry: &Entry) -> Vec<Job> {
             voters.filter_map(|voter| end(view, entry, post, voter)).collect()
         }
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
-        _ => unknown_variant(),
     }
 }
 
@@ -96,9 +92,6 @@ fn preview(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
 /// The job that looks at the videos of a remote post. Its timestamp is that of the post's version, so boosts share one.
 fn loops(view: View<'_>, entry: &Entry, post: &PostId) -> Option<Job> {
     let rows = view.rows;
-    if meta::version(rows) < capability::LOOPS {
-        return None;
-    }
     let content = remote::view(rows, post, remote::federated(rows, post)?.as_ref()).remote?;
     let version = posts::last_edit(rows, post).unwrap_or(Hlc::ZERO);
     let has_video = content.media.iter().any(|media| media.kind == "video");

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use crate::replica::meta;
 use crate::social::auth::devices;
 use crate::social::auth::sign_up_defences;
 use crate::social::dates;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, Letter, Task};
@@ -40,5 +38,5 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
         (_, _) => return None,
     };
     let due = Wall(dates::of(view.rows, entry.hlc).0.saturating_add(micros(wait)));
-    (meta::version(view.rows) >= capability::ENTRANCE).then(|| Job::new(Task::Letter(user, entry.hlc, letter), due))
+    Some(Job::new(Task::Letter(user, entry.hlc, letter), due))
 }

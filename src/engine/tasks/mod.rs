@@ -21,7 +21,6 @@ use crate::social::records::list;
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::social::tables::{jobs, records};
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::{DAY, Wall, micros};
@@ -48,7 +47,7 @@ fn check_operator(user: UserId) -> Result<(), Refusal> {
 pub fn read(view: View<'_>, user: UserId, scanned: &VersionVector, now: Wall) -> Result<JobPage, Refusal> {
     check_operator(user)?;
     let mut page = JobPage::default();
-    if meta::version(view.rows) >= capability::JOBS && !crate::social::former::is_unfinished(view.rows) {
+    if !crate::social::former::is_unfinished(view.rows) {
         read_due(view, now, &mut page);
         read_misdated(view, now, &mut page);
         page.due.extend(bulk::jobs(view));
@@ -67,7 +66,7 @@ pub fn record(
     key: &RecordKey,
 ) -> Result<QueryResponse, Refusal> {
     check_operator(user)?;
-    Ok(QueryResponse::new_records(Vec::from_iter(list::item(view, owner, collection, key.clone())), None))
+    Ok(QueryResponse::Records { found: Vec::from_iter(list::item(view, owner, collection, key.clone())), next: None })
 }
 
 fn read_due(view: View<'_>, now: Wall, page: &mut JobPage) {

@@ -1,13 +1,11 @@
 //! The jobs that follow from moderation.
 
-use crate::replica::meta;
 use crate::social::dates;
 use crate::social::federation::outgoing::rejections;
 use crate::social::standing::severance;
 use crate::social::tables::remote;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -38,8 +36,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
         }
         (Collection::Suspend, RecordKey::Account(account)) if record.value == Value::On => {
             let due = Wall(dates::of(view.rows, entry.hlc).0.saturating_add(micros(rejections::GRACE)));
-            let is_needed = meta::version(view.rows) >= capability::SANCTION_CAUSES
-                && !rejections::overdue(view, *account, entry.hlc).is_empty();
+            let is_needed = !rejections::overdue(view, *account, entry.hlc).is_empty();
             return is_needed.then(|| Job::new(Task::EndFollows(*account, entry.hlc), due));
         }
         (Collection::Strike, _) => strike_letter(record.value.get()?, entry.hlc)?,
@@ -51,7 +48,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
         }
         (_, _) => return None,
     };
-    (meta::version(view.rows) >= capability::STANDING).then(|| Job::new(task, dates::of(view.rows, entry.hlc)))
+    Some(Job::new(task, dates::of(view.rows, entry.hlc)))
 }
 
 /// The reason comes last, because a long letter is cut.

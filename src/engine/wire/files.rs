@@ -75,12 +75,12 @@ pub struct Replica {
     /// Whether it has no known damage, and is not being filled.
     #[n(1)]
     pub is_intact: bool,
-    /// Whether it serves nobody until it is filled. Since version 15.
+    /// Whether it serves nobody until it is filled.
     #[n(2)]
     pub is_unfilled: Option<bool>,
 }
 
-/// The start of a clone of a store. Since version 15.
+/// The start of a clone of a store.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct CloneHead {
@@ -95,7 +95,7 @@ pub struct CloneHead {
     pub journal: Vec<u8>,
 }
 
-/// Consecutive rows of one of the store's databases, as they are on disk. Since version 15.
+/// Consecutive rows of one of the store's databases, as they are on disk.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct ClonePart {
@@ -135,10 +135,10 @@ pub enum FileRequest {
     /// Describe the host's store. A process before version 10 responds with `Failed`.
     #[n(131)]
     Replica,
-    /// Read this in the host's store. Since version 10.
+    /// Read this in the host's store.
     #[n(170)]
     Repair(#[n(0)] RepairRequest),
-    /// Pass these writes on to the primary. Since version 10.
+    /// Pass these writes on to the primary.
     #[n(171)]
     Handover(#[n(0)] Handover),
     /// Say until when the host's history knows each of these files. A process before version 15 responds with `Failed`.

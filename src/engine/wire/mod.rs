@@ -5,13 +5,11 @@
 pub mod files;
 pub mod peer;
 pub mod repair;
-pub(crate) mod v1_entry;
 
 #[cfg(test)]
 mod golden;
 
-pub(crate) use gaggle_protocol::wire::v1;
 pub use gaggle_protocol::wire::{
-    ALPN_CLIENT, ALPN_PEER, VERSION, VERSION_OLDEST, Versions, client, frame, health, heartbeat, report,
+    ALPN_CLIENT, ALPN_PEER, Retired, VERSION, VERSION_OLDEST, Versions, client, frame, health, heartbeat, report,
 };
-pub use gaggle_protocol::wire::{TAGGED_SINCE, events, multiplex};
+pub use gaggle_protocol::wire::{events, multiplex, previous};

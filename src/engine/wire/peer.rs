@@ -9,8 +9,7 @@ use crate::wire::health::ProcessReport;
 use crate::wire::heartbeat::{Duty, HostView};
 use crate::wire::repair::RepairMessage;
 use crate::wire::report::{HeardHost, HostReport};
-use crate::wire::{VERSION_OLDEST, Versions};
-use gaggle_base::capability;
+use crate::wire::{Retired, VERSION_OLDEST, Versions};
 use gaggle_base::id::{Epoch, HostId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::tagged;
@@ -134,9 +133,8 @@ pub enum SenderMessage {
     SnapshotPart(Part),
     /// Digests of blocks of the log that both hosts hold.
     Digests(Vec<LogDigest>),
-    /// Whether the receiver may omit the `Held` for entries from other senders. Only a process of wire version 16 sends it,
-    /// and later ones omit nothing.
-    Quiet(bool),
+    /// Unused.
+    Retired(Retired),
 }
 
 /// A message from the receiving end of a replication stream.
@@ -154,26 +152,9 @@ pub enum ReceiverMessage {
 }
 
 impl PeerMessage {
-    /// The wire version that introduced this message.
+    /// The wire version that a peer needs for this message. Version 18 adds none.
     pub fn since(&self) -> u16 {
-        match self {
-            Self::Election { .. }
-            | Self::Alive { .. }
-            | Self::Coordinator { .. }
-            | Self::Goodbye
-            | Self::Drained
-            | Self::Drain
-            | Self::HostChanged(_)
-            | Self::Committed { .. }
-            | Self::ReplicaProgress { .. }
-            | Self::FromReceiver { .. }
-            | Self::VectorRequest
-            | Self::VectorResponse { .. } => VERSION_OLDEST,
-            Self::FromSender { message, .. } => message.since(),
-            Self::Report(_) | Self::Heard(_) => 1,
-            Self::ProcessReports(_) => capability::PROCESS_REPORTS,
-            Self::Repair(_) => capability::REPAIR,
-        }
+        VERSION_OLDEST
     }
 
     /// The lane that this message travels on.
@@ -185,15 +166,5 @@ impl PeerMessage {
                 | Self::FromSender { message: SenderMessage::Batch { .. } | SenderMessage::SnapshotPart(_), .. }
         );
         if bulk { Lane::Bulk } else { Lane::Control }
-    }
-}
-
-impl SenderMessage {
-    fn since(&self) -> u16 {
-        match self {
-            Self::Open | Self::Batch { .. } | Self::SnapshotOffer { .. } | Self::SnapshotPart(_) => VERSION_OLDEST,
-            Self::Digests(_) => 1,
-            Self::Quiet(_) => gaggle_base::capability::QUIET_STREAMS,
-        }
     }
 }

@@ -1,4 +1,4 @@
-//! The messages by which hosts repair each other's replicas. Since version 10.
+//! The messages by which hosts repair each other's replicas.
 
 use minicbor::{Decode, Encode};
 

@@ -129,7 +129,10 @@ impl Files {
         if pushed.synced < wanted && pushed.rejected > 0 {
             return Err(FileError::DiskFull);
         }
-        Ok((FileRef::from_parts(content.hash, content.bytes, content_type.to_owned()), 1 + pushed.synced))
+        Ok((
+            FileRef { hash: content.hash, bytes: content.bytes, content_type: content_type.to_owned() },
+            1 + pushed.synced,
+        ))
     }
 
     /// Opens a file. If this host lacks it, fetches and verifies it first: from the bucket, or else from another host.

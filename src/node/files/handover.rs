@@ -21,7 +21,7 @@ use gaggle_base::id::{Origin, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::replica::repair::{Finding, RepairQuery, RepairRequest};
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::service::{commit, log};
+use gaggle_engine::service;
 use gaggle_engine::wire::files::{FileRequest, FileResponse};
 use gaggle_engine::wire::repair::Handover;
 
@@ -59,7 +59,7 @@ impl FileServer {
     }
 
     async fn handover_pass(&self, progress: &mut Progress) -> io::Result<bool> {
-        let state = self.read_store(commit::store_state).await?;
+        let state = self.read_store(service::store_state).await?;
         let own: VersionVector = state.vector.iter().filter(|(origin, _)| origin.host == self.files.0.host).collect();
         progress.verified.merge(&state.cut);
         if progress.verified.covers(&own) {
@@ -71,7 +71,7 @@ impl FileServer {
             self.send_forked(&peer, end, &state.vector, progress).await?;
         }
         let after: Vec<_> = state.vector.iter().map(|(origin, _)| (origin, replica.held.get(origin))).collect();
-        let found = self.read_store(move |rows| log::read_log(rows, &after, limits::BATCH_BYTES_MAX)).await?;
+        let found = self.read_store(move |rows| service::read_log(rows, &after, limits::BATCH_BYTES_MAX)).await?;
         if !found.batches.is_empty() {
             progress.send(&peer, Handover::Entries(found.batches)).await?;
         }

@@ -14,7 +14,7 @@ use crate::store::{DataFolder, LmdbStore, Store};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::service::commit;
+use gaggle_engine::service;
 use gaggle_engine::wire::files::{Consent, Content, FileRequest, FileResponse, Proposal, Replica};
 use gaggle_engine::wire::repair::Handover;
 use gaggle_net::{Link, LocalStatus, RecvStream, SendStream};
@@ -110,7 +110,7 @@ impl FileServer {
 
     /// The state of this host's store. Blocks.
     fn replica(&self) -> io::Result<Replica> {
-        let state = read(&*self.store, commit::store_state)?;
+        let state = read(&*self.store, service::store_state)?;
         let folder = DataFolder(self.files.0.folder.clone());
         let is_whole = state.snapshot.is_none() && folder.finding().is_none() && !folder.is_refilling();
         let is_unfilled = Some(folder.is_refilling() || self.suspicion().open(Sign::NoData).is_some());

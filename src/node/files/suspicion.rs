@@ -20,9 +20,10 @@ use crate::store::DataFolder;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_engine::wire::events::{Event, EventKind};
+use gaggle_engine::wire::events::EventKind;
 use gaggle_engine::wire::health::{Alarm, SUSPECT_ALARM};
 use gaggle_net::LocalStatus;
+use gaggle_protocol::wire::event_states::State;
 
 /// What makes a store suspect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,9 +69,8 @@ impl Sign {
         }
     }
 
-    /// The `done` of the event that accepts it. Hosts compare this text.
-    fn acceptance(self) -> String {
-        format!("accepted the store ({})", self.name())
+    fn acceptance(self) -> State {
+        State::Accepted(self.name().to_owned())
     }
 }
 
@@ -140,7 +140,9 @@ impl Suspicion {
     pub(crate) fn accepted(&self, sign: Sign) -> Option<Wall> {
         let latest = Wall(disk::now().0.saturating_add(micros(limits::TRIM_SKEW_MAX)));
         let all = self.events().latest(usize::MAX, |kind| kind == EventKind::Accept.name());
-        all.iter().find(|event| event.done == sign.acceptance() && event.time <= latest).map(|event| event.time)
+        all.iter()
+            .find(|event| event.state() == Some(sign.acceptance()) && event.time <= latest)
+            .map(|event| event.time)
     }
 
     /// Accepts all that exists of a sign, on every host. `reason` appears in the event.
@@ -150,7 +152,7 @@ impl Suspicion {
 
     /// Like [`Self::accept`], for what existed at an earlier time.
     pub(super) fn accept_until(&self, sign: Sign, reason: &str, time: Wall) {
-        self.events().record_at(&Event::new(EventKind::Accept, reason, sign.acceptance()), time);
+        self.events().record_at(&sign.acceptance().event(reason), time);
     }
 
     /// Raises or ends this process's alarm. Missing data is left to the refill, which knows whether a peer supplies it.

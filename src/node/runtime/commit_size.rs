@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use gaggle_base::limits;
 use gaggle_base::time::micros;
-use gaggle_engine::service::commit::Write;
-use gaggle_engine::service::snapshot::Part;
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service::Write;
 
 /// How much longer than a small one a commit should take.
 const TARGET: Duration = Duration::from_millis(700);

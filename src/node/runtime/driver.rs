@@ -31,18 +31,21 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, Origin, PublicKey, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, micros};
+use gaggle_engine::dispatch::query::QueryRequest;
 use gaggle_engine::mesh::io::{CommitError, Input, Length, Output, Outputs, Rank, ReadId};
 use gaggle_engine::mesh::node::Node;
 use gaggle_engine::mesh::share::Share;
-use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::feed::{self, LiveRead, StreamSubscription};
-use gaggle_engine::service::rows::Rows;
-use gaggle_engine::service::{commit, log, log_digest};
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::replica::{log, log_digest, meta};
+use gaggle_engine::service;
+use gaggle_engine::social::timelines::streams;
+use gaggle_engine::social::timelines::streams::{LiveRead, StreamSubscription};
 use gaggle_engine::wire::client::{FeedFrame, ServerFrame};
 use gaggle_engine::wire::heartbeat::Life;
+use gaggle_engine::wire::previous::{self, Translator};
 use gaggle_net::tasks::Tracker;
 use gaggle_net::{FrameSender, LocalStatus, Usage};
-use gaggle_protocol::model::requests::query::{Query, Scope};
+use gaggle_protocol::model::requests::query::Query;
 
 /// Events taken from the queue at once. Timeouts are checked in between.
 const EVENTS_AT_ONCE: usize = 128;
@@ -88,8 +91,8 @@ struct Client {
     key: Option<PublicKey>,
     rank: Rank,
     addr: IpAddr,
-    /// The wire version of its connection.
-    version: u16,
+    /// Set if the client is of the previous release.
+    translator: Option<Translator>,
     /// The account that its key belongs to, and when that cached result expires.
     person: Option<(UserId, Instant)>,
 }
@@ -263,12 +266,16 @@ impl Driver {
                 let _ = self.channels.watcher.try_send(Command::Look);
             }
             Event::ClientOpened { client, key, rank, addr, version, frames, usage } => {
+                let translator = (version == previous::VERSION).then(Translator::default);
                 self.clients
-                    .insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, version, person: None });
+                    .insert(client, Client { frames, usage, unanswered: 0, key, rank, addr, translator, person: None });
                 self.next.push_back(Input::ClientOpened { client, key, rank, addr });
             }
-            Event::Request { client, request, terms, permit } => {
+            Event::Request { client, mut request, terms, permit } => {
                 drop(permit);
+                if let Some(translator) = self.translator_of(client) {
+                    translator.upgrade(&mut request);
+                }
                 self.on_input(match terms {
                     Some(terms) => Input::Act { client, request, terms },
                     None => Input::Client { client, request },
@@ -317,7 +324,7 @@ impl Driver {
             return true;
         }
         let refusal = Refusal::new(ErrorCode::Busy, "too many pending requests on one connection: retry in a moment");
-        self.reply(id, &ServerFrame::Response { number, token: SessionToken::default(), result: Err(refusal) });
+        self.reply(id, ServerFrame::Response { number, token: SessionToken::default(), result: Err(refusal) });
         false
     }
 
@@ -336,7 +343,7 @@ impl Driver {
         match output {
             Output::Send { to, message } => self.next.extend(self.channels.links.send(to, &message)),
             Output::Heartbeat { to, heartbeat } => self.channels.links.send_heartbeat(to, heartbeat),
-            Output::Reply { client, frame } => self.reply(client, &frame.for_version(self.version_of(client))),
+            Output::Reply { client, frame } => self.reply(client, frame),
             Output::Pulse { to, pulse } => self.channels.links.send_pulse(to, pulse),
             Output::Record(event) => LocalStatus::get().record(event),
             Output::Feed { feed, frame } => self.feed(feed, frame),
@@ -345,7 +352,7 @@ impl Driver {
             Output::BoundClock(bounds) => self.channels.writer_clock.set_bounds(bounds),
             Output::ReadLog { read, after, bytes_max } => self.read_log(read, after, bytes_max),
             Output::ReadStoreState { asker } => {
-                self.read_for_peer(move |rows| Input::StoreStateRead { asker, store_state: commit::store_state(rows) })
+                self.read_for_peer(move |rows| Input::StoreStateRead { asker, store_state: service::store_state(rows) })
             }
             Output::ReadSnapshot { read, at, bytes_max } => self.read_snapshot(read, at, bytes_max, None),
             Output::ReadMissed { read, at, bytes_max, held } => self.read_snapshot(read, at, bytes_max, Some(held)),
@@ -354,13 +361,7 @@ impl Driver {
             }
             Output::CompareDigests { with, told } => self
                 .read_for_peer(move |rows| Input::DigestsCompared { with, compared: log_digest::compare(rows, &told) }),
-            Output::Query { client, number, high_watermark, readers, query, length } => {
-                self.evaluate(client, number, QueryRequest::of_v1(query, high_watermark, readers), length);
-            }
             Output::Evaluate { client, number, request, length } => self.evaluate(client, number, request, length),
-            Output::ReadFeeds { read, from, high_watermark, feeds } => {
-                self.read_streams(read, from, high_watermark, feeds.into_iter().map(Into::into).collect());
-            }
             Output::ReadStreams { read, from, high_watermark, streams } => {
                 self.read_streams(read, from, high_watermark, streams);
             }
@@ -397,16 +398,20 @@ impl Driver {
         }
     }
 
-    fn version_of(&self, id: ClientId) -> u16 {
-        self.clients.get(&id).map_or(gaggle_engine::wire::VERSION, |client| client.version)
+    fn translator_of(&mut self, id: ClientId) -> Option<&mut Translator> {
+        self.clients.get_mut(&id)?.translator.as_mut()
     }
 
-    fn reply(&mut self, id: ClientId, frame: &ServerFrame) {
+    fn reply(&mut self, id: ClientId, mut frame: ServerFrame) {
         let Some(client) = self.clients.get_mut(&id) else { return };
         if matches!(frame, ServerFrame::Response { .. }) {
             client.unanswered = client.unanswered.saturating_sub(1);
         }
-        match client.frames.try_send(frame) {
+        if let Some(translator) = &mut client.translator {
+            translator.downgrade(&mut frame);
+        }
+
+        match client.frames.try_send(&frame) {
             Ok(()) if client.frames.waiting() > LARGE_BACKLOG => self.limit_backlogs(),
             Ok(()) => {}
             Err(error) => self.give_up(id, &error.to_string()),
@@ -440,9 +445,13 @@ impl Driver {
         self.next.push_back(Input::ClientClosed { client: id });
     }
 
-    fn feed(&mut self, feed: FeedId, frame: FeedFrame) {
+    fn feed(&mut self, feed: FeedId, mut frame: FeedFrame) {
         let Some((client, frames)) = self.feeds.get(&feed) else { return };
-        if !frames.try_send(feed, frame.for_version(self.version_of(*client))) {
+        if self.clients.get(client).is_some_and(|client| client.translator.is_some()) {
+            Translator::downgrade_feed(&mut frame);
+        }
+
+        if !frames.try_send(feed, frame) {
             self.feeds.remove(&feed);
             self.next.push_back(Input::FeedClosed { feed });
         }
@@ -450,17 +459,11 @@ impl Driver {
 
     fn evaluate(&mut self, client: ClientId, number: u64, mut request: QueryRequest, length: Length) {
         request.now = self.channels.writer_clock.wall();
-        let scope = request.scope;
-        let done = move |epoch, result| match scope {
-            Scope::All => Input::Evaluated { client, number, epoch, result },
-            Scope::Unrestricted | _ => {
-                Input::QueryDone { client, number, epoch, result: QueryRequest::v1_result(result) }
-            }
-        };
+        let done = move |epoch, result| Input::Evaluated { client, number, epoch, result };
         // This is the clients' liveness probe, so it must not queue behind other reads.
         let is_probe = request.query == Query::WhoAmI;
         if is_probe && !self.channels.store.is_on_disk() {
-            return self.read(|rows| done(commit::epoch(rows), request.evaluate(rows)));
+            return self.read(|rows| done(meta::epoch(rows), request.evaluate(rows)));
         }
         if let Some((epoch, result)) = self.inline.try_evaluate(&*self.channels.store, &self.cache, &request) {
             return self.next.push_back(done(epoch, result));
@@ -468,7 +471,7 @@ impl Driver {
         let cache = self.cache.clone();
         let readers = &mut self.channels.readers;
         let readers = if is_probe { &mut readers.keys } else { readers.of(length) };
-        if !readers.try_push(move |rows, ()| done(commit::epoch(rows), request.evaluate_shared(rows, &cache))) {
+        if !readers.try_push(move |rows, ()| done(meta::epoch(rows), request.evaluate_shared(rows, &cache))) {
             // It goes through the node, which counts the pending queries.
             self.next.push_back(done(Epoch::ZERO, Err(busy())));
         }
@@ -494,8 +497,8 @@ impl Driver {
         let readers =
             if is_short { &mut self.channels.readers.resuming } else { self.channels.readers.of(Length::Long) };
         let is_queued = readers.try_push(move |rows, _| {
-            let result = Ok(feed::advance_streams(rows, &from, &high_watermark, &streams));
-            Input::StreamsRead { read, epoch: commit::epoch(rows), result }
+            let result = Ok(streams::advance_streams(rows, &from, &high_watermark, &streams));
+            Input::StreamsRead { read, epoch: meta::epoch(rows), result }
         });
         if !is_queued {
             // Their clients reopen them after a pause.
@@ -506,7 +509,7 @@ impl Driver {
     fn read_live_streams(&mut self, read: ReadId, step: LiveRead) {
         let is_queued = self.channels.readers.live.try_push(move |rows, index| Input::StreamsRead {
             read,
-            epoch: commit::epoch(rows),
+            epoch: meta::epoch(rows),
             result: Ok(index.advance(rows, &step)),
         });
         // An epoch has one such read at a time, and the index must not miss any.

@@ -43,6 +43,7 @@ pub mod system;
 mod tasks;
 #[cfg(test)]
 mod testing;
+mod upgrade;
 mod writer;
 
 pub use backup::backup_stream::{RowsBackup, RowsSource};

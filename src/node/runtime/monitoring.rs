@@ -270,7 +270,6 @@ fn encode(status: &ClusterStatus, health: &ClusterHealth) -> Result<String, std:
 
 #[cfg(test)]
 mod tests {
-    use gaggle_base::build;
     use std::collections::BTreeSet;
 
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -300,19 +299,12 @@ mod tests {
         status.hosts[0].report = Some(report);
         let process = id("W1");
         let certificate_expires = Some(9);
-        let gateway = build!(GatewayStatus {
-            is_listening: true,
-            certificate_expires,
-            ..GatewayStatus::from_parts(process, host, 2)
-        });
-        let gauges = vec![gaggle_engine::wire::health::Gauge::from_parts("used_bytes".into(), 7)];
-        let processes = vec![build!(ProcessReport { gauges, ..ProcessReport::from_parts(process) })];
-        let health = build!(ClusterHealth {
-            gateways: vec![gateway],
-            processes,
-            hosts_up: vec![host],
-            ..ClusterHealth::default()
-        });
+        let gateway =
+            GatewayStatus { is_listening: true, certificate_expires, ..GatewayStatus::from_parts(process, host, 2) };
+        let gauges = vec![gaggle_engine::wire::health::Gauge { name: "used_bytes".into(), value: 7 }];
+        let processes = vec![ProcessReport { gauges, ..ProcessReport::from_parts(process) }];
+        let health =
+            ClusterHealth { gateways: vec![gateway], processes, hosts_up: vec![host], ..ClusterHealth::default() };
         let text = encode(&status, &health).unwrap();
         assert!(text.contains("gaggle_gateway_ready{host=\"a\",process=\"W1\"} 1.0"), "{text}");
         assert!(text.contains("gaggle_process_gauge{process=\"W1\",name=\"used_bytes\"} 7.0"), "{text}");

@@ -30,6 +30,7 @@ use super::system::clock::Clock;
 use super::system::exec::{own_command, replace_with};
 use super::system::pids::{self, PidFile, ProcessHandle};
 use super::tasks::{self, Tasks};
+use super::upgrade;
 use super::writer::RunIn;
 use super::{monitoring, notes};
 use crate::demo::DemoFolder;
@@ -45,7 +46,8 @@ use gaggle_base::topology::{HostSpec, ProcessSpec, Settings, Topology};
 use gaggle_engine::mesh::damage::Upkeep;
 use gaggle_engine::mesh::io::Input;
 use gaggle_engine::mesh::node::{NodeConfig, too_old};
-use gaggle_engine::service::commit::{self, StoreState};
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::service;
 use gaggle_engine::wire::health::UNFILLED;
 use gaggle_engine::wire::{VERSION, VERSION_OLDEST, Versions};
 use gaggle_net::tasks::Tracker;
@@ -321,6 +323,7 @@ async fn run(
 
 async fn open_store(repair: &Repair, settings: &Settings) -> Result<LmdbStore, RunError> {
     let store = usable(repair.open().await)?.with_limit(settings.store_limit);
+    upgrade::check_no_old_primary(&repair.place, &store)?;
     cloning::note_if_empty(repair, &store);
     super::missing_data::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
 }
@@ -511,7 +514,7 @@ fn versions() -> Result<Versions, RunError> {
 /// Reads one value from the store's state.
 fn look<T: Default>(store: &dyn Store, take: impl Fn(StoreState) -> T) -> Result<T, RunError> {
     let mut found = T::default();
-    store.read(&mut |rows| found = take(commit::store_state(rows))).map_err(start_error)?;
+    store.read(&mut |rows| found = take(service::store_state(rows))).map_err(start_error)?;
     Ok(found)
 }
 
@@ -535,8 +538,10 @@ pub fn check_node(options: &NodeOptions) -> Result<(), RunError> {
         return Ok(());
     }
     LocalProcess::find(options)?.keys(Identity::load)?;
+    let store = usable(place.open_existing())?;
     // A process that has restarted after a crash has the same pid, so it cannot free its own former reader slots.
-    usable(place.open_existing()).map(|store| store.clear_dead_readers())
+    store.clear_dead_readers();
+    upgrade::check_can_roll(&place, &store)
 }
 
 /// Verifies and counts all rows of a host, even while its processes run. Returns `None` if it has no store yet.
@@ -598,7 +603,11 @@ pub fn occupied(topology: &Topology, base: &Path, host: HostId) -> std::io::Resu
     }))
 }
 
-fn running_processes(topology: &Topology, base: &Path, host: HostId) -> std::io::Result<Vec<(ProcessId, u32)>> {
+pub(super) fn running_processes(
+    topology: &Topology,
+    base: &Path,
+    host: HostId,
+) -> std::io::Result<Vec<(ProcessId, u32)>> {
     let data = base.join(&topology.data);
     let processes = topology.processes().filter(|process| process.host == host);
     let running = processes.map(|process| {

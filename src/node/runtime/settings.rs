@@ -14,13 +14,11 @@ use super::repair::host::is_writer;
 use super::system::clock::{Clock, sleep_until_beat};
 use crate::settings::{Loss, local, records};
 use crate::store::{DataFolder, LmdbStore, Store};
-use gaggle_base::capability;
 use gaggle_base::topology::PostsKept;
 use gaggle_base::topology::shared::{KEYS, Layers, LocalCopy, Location, Scope, Setting};
 use gaggle_client::v2::Client;
 use gaggle_client::{ClientError, ClientOptions};
-use gaggle_engine::service::commit::store_state;
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::replica::rows::Rows;
 use gaggle_engine::social::compaction::expiry::{self, Expiry};
 use gaggle_engine::social::records::cluster;
 use gaggle_engine::wire::events::{Event, EventKind};
@@ -71,8 +69,7 @@ impl SettingsSync {
         if DataFolder(self.place.folder()).finding().is_some() || !is_writer(&self.store) {
             return Ok(Vec::new());
         }
-        let found = read(&self.store, |rows| (cluster::stored::<Setting>(rows), store_state(rows).version));
-        let Ok((stored, version)) = found else { return Ok(Vec::new()) };
+        let Ok(stored) = read(&self.store, cluster::stored::<Setting>) else { return Ok(Vec::new()) };
         let location = Location::of(&self.place.topology, &self.place.base);
         let before = local::read_unredacted(&location);
         if before.fallback.is_some() {
@@ -89,7 +86,7 @@ impl SettingsSync {
         }
         let after = local::read_unredacted(&location);
         record_changes(&before, &after);
-        Ok(if version >= capability::CLUSTER_SETTINGS { records::unpublished(after, &stored) } else { Vec::new() })
+        Ok(records::unpublished(after, &stored))
     }
 
     async fn publish(&self, settings: &[Setting]) -> Result<(), ClientError> {

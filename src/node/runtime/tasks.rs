@@ -29,7 +29,8 @@ use gaggle_base::topology::HostSpec;
 use gaggle_client::MemoryConnection;
 use gaggle_engine::mesh::io::Input;
 use gaggle_engine::mesh::node::{Node, NodeConfig};
-use gaggle_engine::service::commit::{self, WriterMark};
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::meta::WriterMark;
 use gaggle_engine::wire::heartbeat::{Duty, Life};
 use gaggle_engine::wire::peer::{PeerHello, PeerMessage};
 use gaggle_net::tasks::{Tracker, spawn_blocking};
@@ -130,7 +131,7 @@ pub(super) fn start(
 /// this claim, the new process follows it until it dies, stays silent or sends heartbeats without the duty.
 fn stored_claim(store: &dyn Store, siblings: &[Input]) -> Option<Input> {
     let mut newest = None;
-    store.read(&mut |rows| newest = commit::writer(rows).map(|mark| (mark, commit::epoch(rows)))).ok()?;
+    store.read(&mut |rows| newest = meta::writer(rows).map(|mark| (mark, meta::epoch(rows)))).ok()?;
     let (mark, epoch) = newest?;
     let is_running = siblings.contains(&Input::Sibling { process: mark.process, life: Life::Up, pid: mark.pid });
     let message = PeerMessage::Coordinator { duty: Duty::Serve, epoch };

@@ -16,7 +16,8 @@ use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::{ClockBounds, Wall};
 use gaggle_engine::mesh::io::{CommitError, Input};
-use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service::{Write, WriteId};
 use gaggle_net::tasks::Tracker;
 
 /// A command from the driver to the writer.
@@ -175,8 +176,10 @@ mod tests {
     use super::*;
     use gaggle_base::id::VersionVector;
     use gaggle_engine::mesh::testing::{committed, store_state};
-    use gaggle_engine::service::commit::{Committed, Fenced, StoreState, WriteOutcome};
-    use gaggle_engine::service::rows::Rows;
+    use gaggle_engine::replica::commit::Fenced;
+    use gaggle_engine::replica::meta::StoreState;
+    use gaggle_engine::replica::rows::Rows;
+    use gaggle_engine::service::{Committed, WriteOutcome};
 
     #[test]
     fn a_damaged_row_ends_no_process() {

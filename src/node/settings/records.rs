@@ -12,18 +12,11 @@ use gaggle_protocol::model::record::Stored;
 
 /// The settings that the cluster holds, to be merged. It has none before version 10.
 pub async fn fetch(client: &Client) -> Result<Vec<Setting>, ClientError> {
-    client.values_if_supported().await
+    client.values().await
 }
 
 /// Stores a change in one transaction, with an entry in the audit log. `by` is an admin, or `None` for an operator.
 pub async fn store(operator: &Client, settings: &[Setting], by: Option<UserId>) -> Result<(), ClientError> {
-    // An older host would ignore these. It would then serve unsigned fetches, or pin the wrong domain for good.
-    let is_new =
-        |key: &str| matches!(key, "federation.signed_fetches" | "federation.handle_domain" | "posts.max_attachments");
-    if settings.iter().any(|setting| is_new(&setting.key) && setting.value.is_some()) {
-        operator.require(gaggle_base::limits::VERSION_17).await?;
-    }
-
     let keys: Vec<&str> = settings.iter().map(|setting| setting.key.as_str()).collect();
     let event = Event { by, ..Event::new("change_setting").detail(keys.join(", ")) };
     let write = |setting: &Setting| {

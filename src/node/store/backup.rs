@@ -34,12 +34,15 @@ use gaggle_base::convert::{self, to_usize};
 use gaggle_base::id::{Digest, HostId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_engine::replica::digest::{DigestSum, digest_of};
 use gaggle_engine::replica::log::missing_entries;
-use gaggle_engine::service::commit::{self, StoreState};
-use gaggle_engine::service::rows::{Rows, Table, Walk};
-use gaggle_engine::service::tables::Tables;
-use gaggle_engine::service::{DigestSum, digest_of, search_index};
+use gaggle_engine::replica::memory_tables::Tables;
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::replica::rows::{Rows, Table, Walk};
+use gaggle_engine::service;
 use gaggle_engine::social::posts::uploads;
+use gaggle_engine::social::search::index as search_index;
 use gaggle_engine::wire::files::Content;
 
 const MAGIC: [u8; 12] = *b"gagglebackup";
@@ -272,7 +275,7 @@ pub(crate) fn write_backup_with_files<W: Write>(
 
 /// The state of a store, unless nobody could restore a backup of it.
 fn whole_state(rows: &dyn Rows) -> Result<StoreState, CreateError> {
-    let state = commit::store_state(rows);
+    let state = service::store_state(rows);
     if state.snapshot.is_some() {
         return Err(CreateError::Unfinished);
     }
@@ -428,7 +431,7 @@ impl<R: Read> BackupReader<R> {
 
     /// The version that a program must understand to read the rows, once all of them are read.
     pub fn version(&self) -> u16 {
-        commit::version(&self.meta)
+        meta::version(&self.meta)
     }
 
     /// Reads one frame and visits its rows.
@@ -495,7 +498,7 @@ impl<R: Read> BackupReader<R> {
         if found != self.head.digest {
             return Err(damaged(at, format!("the rows have the digest {found}, not {}", self.head.digest)));
         }
-        if !self.head.describes(&commit::store_state(&self.meta)) {
+        if !self.head.describes(&service::store_state(&self.meta)) {
             return Err(damaged(at, "the header does not match the rows"));
         }
         self.files.finish().map_err(|why| damaged(at, why))?;
@@ -517,7 +520,7 @@ fn split_row(bytes: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
 }
 
 /// Makes a store from a backup, in an empty folder. The host will begin a new incarnation (see
-/// [`commit::forget_origin`]).
+/// [`service::forget_origin`]).
 ///
 /// After an error, remove the folder: it holds a part of a store.
 pub fn restore_rows<R: Read>(
@@ -548,13 +551,13 @@ pub fn restore_rows<R: Read>(
         }
     }
     store.write(|rows| {
-        commit::forget_origin(rows);
+        service::forget_origin(rows);
         Ok(())
     })?;
     let mut is_equal = false;
     let digest = reader.head().digest;
     store.read(&mut |rows| {
-        is_equal = reader.head().describes(&commit::store_state(rows)) && digest_of(rows) == digest
+        is_equal = reader.head().describes(&service::store_state(rows)) && digest_of(rows) == digest
     })?;
     if !is_equal {
         return Err(StoreError::Failed("the restored rows differ from those in the backup".to_owned()).into());

@@ -21,13 +21,16 @@ use gaggle_base::id::{
 };
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::service::commit::{self, StoreState, Write, WriteId, WriteOutcome};
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::Post;
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::rows::{Rows, Table, Walk};
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
-use gaggle_engine::service::snapshot::{self, Part};
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::replica::rows::{Rows, Table, Walk};
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service;
+use gaggle_engine::service::{Write, WriteId, WriteOutcome};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Post, PostExtension};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::users::account::Register;
 
 /// The early table of follows had the number that this one has now.
 const EDGES: Table = Table::Topics;
@@ -87,7 +90,7 @@ pub(super) fn has_rows(rows: &dyn Rows) -> bool {
 
 /// Fills an empty store from early rows. `current` has the rows that a later version added to the same store, if any.
 pub(super) fn convert(early: &dyn Rows, current: Option<&dyn Rows>, target: &dyn Store) -> Result<(), Box<dyn Error>> {
-    let old = commit::store_state(current.unwrap_or(early));
+    let old = service::store_state(current.unwrap_or(early));
     let mut next = Some(Vec::new());
     while let Some(at) = next.take() {
         let mut requests = Vec::new();
@@ -111,7 +114,7 @@ pub(super) fn convert(early: &dyn Rows, current: Option<&dyn Rows>, target: &dyn
     }
     let mut next = Some(Vec::new());
     while let Some((rows, at)) = current.zip(next) {
-        let chunk = snapshot::read_chunk(rows, &at, limits::SNAPSHOT_BYTES_MAX);
+        let chunk = service::read_chunk(rows, &at, limits::SNAPSHOT_BYTES_MAX);
         merge(target, chunk.bytes, VersionVector::new())?;
         next = chunk.next;
     }
@@ -173,7 +176,7 @@ fn convert_request(early: &dyn Rows, old: &StoreState, request: Request) -> Resu
     let (kind, subject) = match kind {
         Kind::Register => (0, Vec::new()),
         Kind::Post => (1, Vec::new()),
-        Kind::Edge { followed } => (2, [&[Setting::Join as u8][..], &followed.0].concat()),
+        Kind::Edge { followed } => (2, [&[Collection::Follow as u8][..], &followed.0].concat()),
     };
     Ok(Some(ChunkRow { user, request: id, kind, subject, entries, revisions: Vec::new(), payload }))
 }
@@ -194,8 +197,11 @@ fn effect(early: &dyn Rows, user: UserId, kind: Kind, first: &Carrier) -> Option
                 (_, Edge::Follow) => Value::On,
                 (_, Edge::Unfollow) => Value::Off,
             };
-            Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(followed), value })
+            Payload::Record(Record { collection: Collection::Follow, key: RecordKey::Account(followed), value })
         }
-        Kind::Post => Payload::Post(Post::new(decode::<(Cause, PostText)>(&row(Table::Posts, &[])?).ok()?.1)),
+        Kind::Post => {
+            let (_, text): (Cause, PostText) = decode(&row(Table::Posts, &[])?).ok()?;
+            Payload::Post(Post { text, reply_to: None, presentation: None, extension: PostExtension::default() })
+        }
     })
 }

@@ -5,8 +5,10 @@ use std::path::Path;
 use super::lease::Lease;
 use gaggle_base::id::Epoch;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::commit::{Committed, Fenced, StoreState, Write, WriteId, WriterMark};
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::replica::commit::Fenced;
+use gaggle_engine::replica::meta::{StoreState, WriterMark};
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::service::{Committed, Write, WriteId};
 
 /// Why a store did not do what was asked. Nothing of the batch was stored, unless stated otherwise.
 #[derive(Debug, thiserror::Error)]

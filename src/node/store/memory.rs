@@ -7,9 +7,12 @@ use std::sync::{PoisonError, RwLock};
 use super::interface::{Store, StoreError};
 use gaggle_base::id::Epoch;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::commit::{self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriterMark};
-use gaggle_engine::service::rows::{Rows, RowsMut};
-use gaggle_engine::service::tables::{Tables, Transaction};
+use gaggle_engine::replica::commit::Fenced;
+use gaggle_engine::replica::memory_tables::{Tables, Transaction};
+use gaggle_engine::replica::meta::{StoreDisk, StoreState, WriterMark};
+use gaggle_engine::replica::rows::{Rows, RowsMut};
+use gaggle_engine::service;
+use gaggle_engine::service::{Committed, Write, WriteId};
 
 /// A store in memory.
 #[derive(Debug, Default)]
@@ -43,13 +46,13 @@ impl MemoryStore {
 
 impl Store for MemoryStore {
     fn take_epoch(&self, writer: &WriterMark) -> Result<StoreState, StoreError> {
-        let (mut store_state, disk) = self.write(|rows| Ok(commit::take_epoch(rows, writer)))?;
+        let (mut store_state, disk) = self.write(|rows| Ok(service::take_epoch(rows, writer)))?;
         store_state.disk = disk;
         Ok(store_state)
     }
 
     fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<Committed, StoreError> {
-        let (mut committed, disk) = self.write(|rows| commit::commit(rows, epoch, wall, &writes))?;
+        let (mut committed, disk) = self.write(|rows| service::commit(rows, epoch, wall, &writes))?;
         committed.store_state.disk = disk;
         Ok(committed)
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use gaggle_base::convert;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::rows::{Rows, Table, Walk};
+use gaggle_engine::replica::rows::{Rows, Table, Walk};
 
 /// The file of the [`Scrub`] in the store's folder.
 const FILE: &str = "scrub";

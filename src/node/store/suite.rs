@@ -20,11 +20,16 @@ use super::lmdb::Options;
 use super::*;
 use gaggle_base::id::{Epoch, HostId, Origin, ProcessId, PublicKey, UserId};
 use gaggle_base::time::Wall;
-use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::commit::{self, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark};
-use gaggle_engine::service::post::PostId;
-use gaggle_engine::service::rows::{Rows, RowsMut, Table, Walk};
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::replica::commit::Fenced;
+use gaggle_engine::replica::meta::{StoreDisk, StoreState, WriterMark};
+use gaggle_engine::replica::rows::{Rows, RowsMut, Table, Walk};
+use gaggle_engine::service;
+use gaggle_engine::service::{Write, WriteId, WriteOutcome};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// Direct access to the rows of a store.
 trait RowStore: Store {
@@ -298,7 +303,7 @@ fn writer(process: &str, pid: u32) -> WriterMark {
 
 fn store_state(store: &dyn RowStore) -> StoreState {
     let mut found = None;
-    store.read(&mut |rows| found = Some(commit::store_state(rows))).unwrap();
+    store.read(&mut |rows| found = Some(service::store_state(rows))).unwrap();
     found.unwrap()
 }
 
@@ -331,11 +336,11 @@ fn a_deposed_writer_commits_nothing() {
 
 /// A registration and 25 posts, each requested twice.
 fn requests() -> Vec<(WriteId, Write)> {
-    let ops = std::iter::once(WriteOp::register("ann".parse().unwrap()))
-        .chain((0..50).map(|count| WriteOp::post(format!("post {}", count / 2 * 2).parse().unwrap())));
-    let request = |(count, op): (u64, WriteOp)| {
+    let ops = std::iter::once(Operation::register("ann".parse().unwrap()))
+        .chain((0..50).map(|count| Operation::post(format!("post {}", count / 2 * 2).parse().unwrap())));
+    let request = |(count, op): (u64, Operation)| {
         let id = format!("request-{}", if count > 0 { (count - 1) / 2 + 1 } else { 0 }).parse().unwrap();
-        (WriteId(count), Write::Request(WriteRequest { key: PublicKey([7; 32]), id, op, rules: Default::default() }))
+        (WriteId(count), Write::Operation(OperationRequest::from_parts(PublicKey([7; 32]), id, op, Default::default())))
     };
     (0..).zip(ops).map(request).collect()
 }
@@ -351,17 +356,17 @@ fn the_longest_that_people_can_write_fits_into_keys() {
         // A small letter that takes four bytes.
         let letters = |count| "𐐨".repeat(count);
         let text = format!("#{} #{} @{}~{}", letters(100), letters(300), "a".repeat(32), "0".repeat(500));
-        let tag = Subject::Tag(letters(100).parse().unwrap());
+        let tag = RecordKey::Tag(letters(100).parse().unwrap());
         let ops = [
-            ("r", WriteOp::register("a".repeat(32).parse().unwrap())),
-            ("a", WriteOp::post(text.parse().unwrap())),
-            ("b", WriteOp::reply(post.clone(), text.parse().unwrap())),
-            ("c", WriteOp::set_post(Setting::Like, post, Value::On)),
-            ("d", WriteOp::Set(Set { setting: Setting::FollowTag, subject: tag, value: Value::On })),
+            ("r", Operation::register("a".repeat(32).parse().unwrap())),
+            ("a", Operation::post(text.parse().unwrap())),
+            ("b", Operation::reply(post.clone(), text.parse().unwrap())),
+            ("c", Operation::set_post(Collection::Like, post, Value::On)),
+            ("d", Operation::Record(Record { collection: Collection::FollowTag, key: tag, value: Value::On })),
         ];
         for (letter, op) in ops {
-            let write = WriteRequest { key: PublicKey([7; 32]), id: id(letter), op, rules: Default::default() };
-            let committed = store.commit(epoch, Wall(2_000_000), vec![(WriteId(1), Write::Request(write))]).unwrap();
+            let write = OperationRequest::from_parts(PublicKey([7; 32]), id(letter), op, Default::default());
+            let committed = store.commit(epoch, Wall(2_000_000), vec![(WriteId(1), Write::Operation(write))]).unwrap();
             assert!(matches!(committed.outcomes[0].1, WriteOutcome::Request(Ok(_))), "{committed:?}");
         }
     });

@@ -12,9 +12,9 @@ use tokio::task::JoinSet;
 use crate::error::Error;
 use gaggle_base::limits;
 use gaggle_base::topology::AckLevel;
+use gaggle_client::v2::{Operation, Stream, StreamEvent, StreamKind, Timeline};
 use gaggle_client::{
-    Client, ClientError, ClientOptions, Feed, FeedItem, HostId, LiveList, PostList, PublicKey, SessionToken,
-    VersionVector, WriteOp, Written, random_bytes,
+    Client, ClientError, ClientOptions, HostId, PublicKey, SessionToken, VersionVector, Written, random_bytes,
 };
 
 /// How many accounts each user follows.
@@ -51,7 +51,7 @@ pub(super) struct User {
     client: Client,
     followed: Vec<usize>,
     /// A connection to another host, and a stream of this user's posts on it.
-    live: Option<(Client, Feed)>,
+    live: Option<(Client, Stream)>,
 }
 
 /// The state of the users when the measurement starts.
@@ -101,7 +101,7 @@ impl Population {
         let mut count = 0;
         let mut since = before.vector;
         loop {
-            let request = client.timeline().posts(PostList::Everybody).limit(limits::ANSWER_POSTS_MAX).since(since);
+            let request = client.timeline().posts(Timeline::Public).limit(limits::ANSWER_POSTS_MAX).since(since);
             let page = request.await?;
             if page.posts.is_empty() {
                 return Ok(count);
@@ -214,12 +214,12 @@ impl User {
         found
     }
 
-    async fn write(&self, op: WriteOp) -> Result<Written, ClientError> {
+    async fn write(&self, op: Operation) -> Result<Written, ClientError> {
         self.client.write(op).ack(self.population.ack).await
     }
 
     async fn follow(&mut self, other: usize) -> Result<Written, ClientError> {
-        let written = self.write(WriteOp::join(self.population.name(other))).await?;
+        let written = self.write(Operation::follow(self.population.name(other))).await?;
         self.followed.push(other);
         Ok(written)
     }
@@ -235,7 +235,7 @@ impl User {
             let other = self.pick_unfollowed(random, 1)[0];
             return ("join", self.follow(other).await);
         }
-        let unfollowed = self.write(WriteOp::leave(self.population.name(self.followed[index]))).await;
+        let unfollowed = self.write(Operation::unfollow(self.population.name(self.followed[index]))).await;
         if unfollowed.is_ok() {
             self.followed.swap_remove(index);
         }
@@ -269,8 +269,8 @@ impl User {
 
     /// Opens the stream of this user's posts that [`post_live`](Self::post_live) waits on.
     pub(super) async fn watch(&mut self, elsewhere: &Client) {
-        let list = LiveList::By(self.population.name(self.number));
-        self.live = Some((elsewhere.clone(), elsewhere.follow(list, VersionVector::new()).await));
+        let list = StreamKind::By(self.population.name(self.number));
+        self.live = Some((elsewhere.clone(), elsewhere.subscribe(list, VersionVector::new()).await));
     }
 
     /// Posts 70 bytes, and waits until the stream on the other host delivers the post.
@@ -280,7 +280,7 @@ impl User {
         let (_, live) = self.live.as_mut().ok_or(ClientError::Closed)?;
         let shown = async {
             while let Some(item) = live.next().await {
-                if matches!(item?, FeedItem::Post(post) if post.id == id) {
+                if matches!(item?, StreamEvent::Post(post) if post.id == id) {
                     return Ok(());
                 }
             }

@@ -13,8 +13,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::clock::now;
 use crate::error::Error;
+use gaggle_base::limits;
 use gaggle_base::topology::Topology;
-use gaggle_base::{build, limits};
 use gaggle_client::v2::{Client, Collection, NewPost, Operation, Value, Visibility};
 use gaggle_client::{AckLevel, ClientError, ClientOptions, Identity, VersionVector};
 
@@ -175,7 +175,7 @@ impl Bot {
     ) -> Result<(), Error> {
         for (number, line) in (1..).zip(lines.iter().cycle()) {
             let text = format!("{number}. {line}").parse().map_err(Error::failed)?;
-            let post = Operation::Post(build!(NewPost { visibility: Some(visibility), ..NewPost::new(text) }));
+            let post = Operation::Post(NewPost { visibility: Some(visibility), ..NewPost::new(text) });
             let id = self.client.new_request_id();
             self.progress().sent = Some(now());
             // A failure counts as waiting.

@@ -20,7 +20,6 @@ use crate::temporary_cluster::{Cluster, Purpose};
 use crate::topology_file::TopologyFile;
 use bots::Bots;
 use faults::Faults;
-use gaggle_base::capability;
 use gaggle_base::topology::Topology;
 use gaggle_client::v2::{Client, Operation, Role};
 use gaggle_client::{AckLevel, HostId, HostStatus, Identity};
@@ -75,9 +74,6 @@ impl Demo {
             Error::failed(format!("cannot create the demo's socket: {error}")).hint("set TMPDIR to a short path")
         })?;
         let operator = Client::connect(options.clone().identity(identity.clone())).await?;
-        while !operator.supports(capability::CALENDAR).await? {
-            sleep(POLL).await;
-        }
         let mut observers = Vec::new();
         for host in &file.topology.hosts {
             observers.push((host.id, Client::connect(options.clone().identity(identity.clone()).via(host.id)).await?));

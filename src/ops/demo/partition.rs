@@ -11,8 +11,8 @@ use tokio::time::sleep;
 
 use super::bots::sign_up;
 use crate::error::Error;
+use gaggle_base::limits;
 use gaggle_base::topology::Topology;
-use gaggle_base::{build, limits};
 use gaggle_client::v2::{Client, NewPost, Operation, Visibility};
 use gaggle_client::{ClientOptions, HostId, Identity, VersionVector};
 
@@ -111,8 +111,7 @@ async fn run_side(
         if round.is_multiple_of(READS_PER_POST) && *is_split.borrow() {
             side.send_modify(|side| side.sent += 1);
             let text = format!("{start}{} at {host}", side.borrow().sent).parse().map_err(Error::failed)?;
-            let post =
-                Operation::Post(build!(NewPost { visibility: Some(Visibility::Unlisted), ..NewPost::new(text) }));
+            let post = Operation::Post(NewPost { visibility: Some(Visibility::Unlisted), ..NewPost::new(text) });
             let id = client.new_request_id();
             while client.write(post.clone()).id(id.clone()).await.is_err() {
                 sleep(PAUSE).await;

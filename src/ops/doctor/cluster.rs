@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::alarms::Subject;
 use super::finding::{Finding, GatewayEvidence, bad, good};
 use crate::clock::unix_time;
 use crate::topology_file::TopologyFile;
@@ -15,6 +14,7 @@ use gaggle_base::time::micros;
 use gaggle_client::{
     Client, ClientError, ClientOptions, ClusterStatus, HostReport, HostStatus, Identity, Life, ServerAddr,
 };
+use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 
 /// How long a process may take to respond.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -41,12 +41,12 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     let mut failed = BTreeMap::<_, BTreeSet<String>>::new();
     while let Some(joined) = queries.join_next().await {
         match joined {
-            Ok((server, Ok((mut found, offset)))) => {
+            Ok((server, Ok((mut found, typed, offset)))) => {
                 found.alarms.extend(file.mismatch(&found));
                 if !identities.is_empty() && is_anonymous_view(&found) {
                     rejecting.extend(host_of(&server));
                 }
-                status = Some((found, offset));
+                status = Some((found, typed, offset));
             }
             Ok((server, Err(error))) => {
                 let has_other_key = matches!(error, ClientError::Identity { .. });
@@ -62,36 +62,40 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     });
     let mut findings: Vec<Finding> = failures.chain(rejecting.into_iter().map(rejected_by)).collect();
     findings.sort_by(|one, other| one.message.cmp(&other.message));
-    let Some((mut status, offset)) = status else { return findings };
+    let Some((status, typed, offset)) = status else { return findings };
     if findings.is_empty() {
         let message =
             if stopped.is_empty() { "every process with a known key responds" } else { "the other hosts respond" };
         findings.push(good("network", message));
     }
+
+    let kind_of = |text: &String| typed.iter().find(|alarm| alarm.text == *text).and_then(|alarm| alarm.kind);
+    let mut alarms = Vec::from_iter(status.alarms.iter().map(|text| (text, kind_of(text))));
     // The port checks have already explained these.
-    status
-        .alarms
-        .retain(|alarm| !matches!(Subject::of(alarm), Some(Subject::HostDown(host)) if stopped.contains(&host)));
-    findings.extend(check_clock(&status, offset));
+    alarms.retain(|(_, kind)| !matches!(kind, Some(AlarmKind::HostDown(host)) if stopped.contains(host)));
+
+    findings.extend(check_clock(&alarms, offset));
     findings.push(check_versions(&status));
-    findings.extend(status.alarms.iter().map(|alarm| of_alarm(alarm)));
+    findings.extend(alarms.into_iter().map(|(text, kind)| of_alarm(text, kind)));
     findings
 }
 
-fn of_alarm(alarm: &str) -> Finding {
-    let (message, hint) = alarm.split_once(": ").unwrap_or((alarm, "see `gaggle status`"));
-    let gateway = match Subject::of(alarm) {
-        Some(Subject::Gateway(process)) => Some(GatewayEvidence::Report(process)),
-        Some(Subject::HostDown(_) | Subject::Clocks) | None => None,
-    };
+fn of_alarm(text: &str, kind: Option<AlarmKind>) -> Finding {
+    let (message, hint) = text.split_once(": ").unwrap_or((text, "see `gaggle status`"));
+    let gateway =
+        if let Some(AlarmKind::Gateway(process)) = kind { Some(GatewayEvidence::Report(process)) } else { None };
     Finding { gateway, ..bad("cluster", message, hint) }
 }
 
-/// The status, and the difference between the process's time and this machine's clock.
-async fn query(server: ServerAddr, identity: Option<Identity>) -> Result<(ClusterStatus, Duration), ClientError> {
+/// The status, its alarms with their kinds, and the difference between the process's time and this machine's clock.
+async fn query(
+    server: ServerAddr,
+    identity: Option<Identity>,
+) -> Result<(ClusterStatus, Vec<ActiveAlarm>, Duration), ClientError> {
     let options = ClientOptions::new([server]).timeout(RESPONSE_TIMEOUT);
     let client = Client::connect(identity.into_iter().fold(options, ClientOptions::identity)).await?;
-    Ok((client.status().await?, unix_time().abs_diff(Duration::from_micros(client.time_in(Duration::ZERO).0))))
+    let (status, health) = client.health().await?;
+    Ok((status, health.alarms, unix_time().abs_diff(Duration::from_micros(client.time_in(Duration::ZERO).0))))
 }
 
 /// Whether the server treated the client as anonymous: only operators get the addresses of the processes.
@@ -121,14 +125,14 @@ fn cluster_time(status: &ClusterStatus) -> Option<u64> {
 }
 
 /// Compares this machine's clock with the cluster's time, unless an alarm already explains the difference.
-fn check_clock(status: &ClusterStatus, offset: Duration) -> Option<Finding> {
+fn check_clock(alarms: &[(&String, Option<AlarmKind>)], offset: Duration) -> Option<Finding> {
     if offset <= CLOCK_OFFSET_MAX {
         return Some(good("clock", "in sync with the cluster"));
     }
-    let is_about_clocks = |alarm: &String| Subject::of(alarm) == Some(Subject::Clocks);
+    let is_about_clocks = |(_, kind): &(_, _)| *kind == Some(AlarmKind::Clocks);
     let message = format!("the cluster's time and this machine's clock differ by {} s", offset.as_secs());
     let hint = "run `timedatectl` on each machine";
-    (!status.alarms.iter().any(is_about_clocks)).then(|| bad("clock", message, hint))
+    (!alarms.iter().any(is_about_clocks)).then(|| bad("clock", message, hint))
 }
 
 /// Compares the protocol versions of the hosts. It skips a host whose report is stale or that has a process down, because

@@ -64,7 +64,7 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
 /// The site's identity.
 async fn read_pinned(file: &TopologyFile) -> Result<Option<FederationSite>, Error> {
     let client = Client::connect(file.operator_options()?.timeout(RESPONSE_TIMEOUT)).await?;
-    let pinned = client.values_if_supported::<FederationSite>().await;
+    let pinned = client.values::<FederationSite>().await;
     client.close().await;
     Ok(pinned?.pop())
 }

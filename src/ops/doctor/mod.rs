@@ -3,7 +3,6 @@
 //!
 //! Each problem is reported once, by the check that is closest to its cause, with the command that fixes it.
 
-mod alarms;
 mod cluster;
 mod federation;
 mod finding;

@@ -11,7 +11,8 @@ use crate::clock::now;
 use crate::error::Error;
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
-use gaggle_client::{Client, ClientOptions, Identity, PostList, WriteOp};
+use gaggle_client::v2::{Operation, Timeline};
+use gaggle_client::{Client, ClientOptions, Identity};
 
 /// The delay between a response and the next post, which leaves CPU time for ten processes on two cores.
 const PACE: Duration = Duration::from_millis(2);
@@ -123,7 +124,7 @@ async fn post_until(stop: CancellationToken, client: Client, name: String, acks:
         let number = results.len();
         let id = format!("{name}/{number}").parse().map_err(Error::failed)?;
         let text = number.to_string().parse().map_err(Error::failed)?;
-        let result = client.write(WriteOp::post(text)).id(id).await;
+        let result = client.write(Operation::post(text)).id(id).await;
         let pause = if result.is_ok() { PACE } else { ERROR_PAUSE };
         if result.is_ok() {
             let mut acks = lock(&acks);
@@ -147,7 +148,7 @@ async fn shown(client: &Client, name: &str) -> Result<BTreeMap<String, u64>, Err
     loop {
         let page = client
             .timeline()
-            .posts(PostList::By(name.to_owned()))
+            .posts(Timeline::By(name.to_owned()))
             .limit(limits::TIMELINE_POSTS_MAX)
             .since(since)
             .await?;

@@ -11,7 +11,6 @@ use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::clock::{parse_rfc3339, rfc3339};
-use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_base::id::{Hashtag, InvalidName, PostText, PublicKey, RequestId, UserId, UserName};
 use gaggle_base::limits;
@@ -170,7 +169,6 @@ impl From<&Value> for RecordValue {
             Value::Off => Self::Toggle(false),
             Value::Text(text) => Self::Text(text.clone()),
             Value::Typed(bytes) => Self::Typed { cbor: HEXLOWER.encode(bytes) },
-            _ => unreachable!("clippy reports a variant that this arm would match"),
         }
     }
 }
@@ -230,7 +228,7 @@ impl Request {
             Operation::Post(post) => post.attachments.clone(),
             Operation::Revision(revision) => revision.change.attachments.clone(),
             Operation::Record(record) => record.attachment().map(|attachment| vec![attachment]),
-            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => None,
+            Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
         };
         attachments.iter().flatten().flat_map(|attachment| attachment.files.iter()).cloned().collect()
     }
@@ -307,19 +305,16 @@ impl Line {
                 recipients: item.post_recipients.iter().flatten().map(ToString::to_string).collect(),
             },
             Payload::Record(record) => Event::of_record(record, &item.about),
-            Payload::Trim(_) | _ => return None,
+            Payload::Trim(_) => return None,
         };
         let files: Vec<FileRef> = item.payload.media_files().iter().flat_map(|files| files.iter()).cloned().collect();
         let is_version_3 = !files.is_empty() || is_version_3(&item.payload);
         let is_version_4 = is_version_4(&item.payload);
         let visibility = match &item.payload {
             Payload::Post(post) if is_version_3 || is_version_4 => Some(post.visibility()),
-            Payload::Post(_)
-            | Payload::Revision(_)
-            | Payload::Record(_)
-            | Payload::Register(_)
-            | Payload::Trim(_)
-            | _ => item.restricted,
+            Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => {
+                item.restricted
+            }
         };
         let is_new_collection = matches!(&event, Event::Set { setting, .. } if setting.since() > VERSION_1_CLUSTER);
         let members_only = if let Payload::Post(post) = &item.payload { post.extension.members_only } else { None };
@@ -384,16 +379,15 @@ impl Line {
             Operation::Register(login) => DatedWrite::Register(login.clone()),
             Operation::Record(record) => DatedWrite::Record(record.clone()),
             Operation::Revision(Revision { post, change, .. }) if change.is_delete() => {
-                let delete = Revision::from_parts(post.clone(), build!(Change { parent, ..Change::default() }));
+                let delete = Revision { post: post.clone(), change: Change { parent, ..Change::default() } };
                 // An older cluster gets no audience, so a tombstone would reveal there that a restricted post existed.
                 if is_public { DatedWrite::Tombstone(delete) } else { DatedWrite::Revision(delete) }
             }
             Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),
-            Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) | _ => return Ok(request),
+            Operation::Post(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => return Ok(request),
         };
         Ok(Request {
-            dated: at
-                .map(|at| build!(Dated { post_created, post_restriction, is_pending, ..Dated::from_parts(at, write) })),
+            dated: at.map(|at| Dated { post_created, post_restriction, is_pending, ..Dated::from_parts(at, write) }),
             ..request
         })
     }
@@ -419,7 +413,7 @@ impl Line {
                 }
                 let reply_to = reply_to.as_deref().map(parse_post).transpose()?;
                 let to = recipients.iter().map(|id| parse_account(id)).collect::<Result<_, _>>()?;
-                Operation::Post(build!(NewPost {
+                Operation::Post(NewPost {
                     created: parse_rfc3339(&self.at).map(Hlc::at),
                     reply_to,
                     presentation,
@@ -432,18 +426,18 @@ impl Line {
                     is_markdown,
                     members_only: self.members_only.filter(|is_set| *is_set),
                     ..NewPost::new(text)
-                }))
+                })
             }
             Event::Edit { post, text, presentation, attachments, poll } => {
-                let change = build!(Change {
+                let change = Change {
                     text: Some(text),
                     is_markdown,
                     presentation,
                     attachments: parse_attachments(attachments)?,
                     poll,
                     ..Change::default()
-                });
-                Operation::Revision(Revision::from_parts(parse_post(&post)?, change))
+                };
+                Operation::Revision(Revision { post: parse_post(&post)?, change })
             }
             Event::Delete { post, .. } => Operation::delete(parse_post(&post)?),
             Event::Set { setting: Collection::Device, value: RecordValue::Toggle(false), .. } => {
@@ -477,12 +471,12 @@ impl Line {
 /// Whether the line of a payload needs cluster version 7. The original time of a post does not count: every line has a time.
 fn is_version_4(payload: &Payload) -> bool {
     let since = match payload {
-        Payload::Post(post) => build!(PostExtension { created: None, ..post.extension.clone() }).since(),
+        Payload::Post(post) => PostExtension { created: None, ..post.extension.clone() }.since(),
         Payload::Revision(revision) => revision.change.since(),
         Payload::Record(record) => record.collection.since(),
-        Payload::Register(_) | Payload::Trim(_) | _ => 0,
+        Payload::Register(_) | Payload::Trim(_) => 0,
     };
-    since >= limits::VERSION_7
+    since >= 7
 }
 
 fn is_markdown(payload: &Payload) -> bool {
@@ -493,7 +487,7 @@ fn is_markdown(payload: &Payload) -> bool {
 /// Whether an account or a record needs line version 5. The value of a record may be a scheduled post for members only.
 fn is_version_5(payload: &Payload) -> bool {
     matches!(payload, Payload::Register(account) if account.name.as_str().len() > limits::SHORT_NAME_CHARS_MAX)
-        || matches!(payload, Payload::Record(record) if record.since() >= limits::VERSION_17)
+        || matches!(payload, Payload::Record(record) if record.since() >= 17)
 }
 
 impl Event {
@@ -508,8 +502,8 @@ impl Event {
             RecordKey::Account(user) => (person, person_name) = (Some(user.to_string()), Some(about.to_owned())),
             RecordKey::Post(id) => post = Some(post_text(id)),
             RecordKey::Tag(name) => tag = Some(name.clone()),
-            RecordKey::Id(id) if collection.since() >= limits::VERSION_7 => item = Some(id.to_string()),
-            RecordKey::Own | RecordKey::Id(_) | _ => {}
+            RecordKey::Id(id) if collection.since() >= 7 => item = Some(id.to_string()),
+            RecordKey::Own | RecordKey::Id(_) => {}
         }
         Self::Set { setting: *collection, person, person_name, post, tag, item, value: value.into() }
     }
@@ -523,7 +517,7 @@ fn is_version_3(payload: &Payload) -> bool {
             change.attachments.is_some() || change.text.as_ref().is_some_and(PostText::is_long)
         }
         Payload::Record(record) => record.exceeds_version_4(),
-        Payload::Register(_) | Payload::Trim(_) | _ => false,
+        Payload::Register(_) | Payload::Trim(_) => false,
     }
 }
 

@@ -13,7 +13,7 @@ use gaggle_base::id::{HostId, UserId};
 use gaggle_base::limits::HOSTS_MAX;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::Client;
-use gaggle_client::{ClientError, ClientOptions, ErrorCode, HostStatus};
+use gaggle_client::{ClientError, ClientOptions, HostStatus};
 use gaggle_engine::hosts::{Grant, Member, Membership, Removal, Roster};
 use gaggle_node::files::last_copy::LastCopy;
 
@@ -60,19 +60,11 @@ pub fn check_managed(file: &TopologyFile) -> Result<HostId, Error> {
 
 impl<'a> Hosts<'a> {
     /// Reads the membership, and makes sure that the cluster has this machine's records.
-    pub async fn read(client: &'a Client, file: &'a TopologyFile, timeout: Duration) -> Result<Self, Error> {
+    pub async fn read(client: &'a Client, file: &'a TopologyFile) -> Result<Self, Error> {
         let mut roster = Files::of(file).roster();
-        let deadline = now() + timeout;
         let cluster = records::fetch(client).await?;
         roster.merge(&cluster);
-        loop {
-            match records::publish(client, &roster, &cluster).await {
-                Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade && now() < deadline => {
-                    tokio::time::sleep(RETRY_PAUSE).await;
-                }
-                published => break published?,
-            }
-        }
+        records::publish(client, &roster, &cluster).await?;
         let own = file
             .identities()
             .iter()

@@ -7,7 +7,7 @@ use gaggle_engine::hosts::{Member, Relocation, Removal, Roster, encode, key_of};
 /// The cluster's roster.
 pub(super) async fn fetch(client: &Client) -> Result<Roster, ClientError> {
     let enrolled = client.records::<Member>().await?;
-    let relocations = client.values_if_supported::<Relocation>().await?;
+    let relocations = client.values::<Relocation>().await?;
     // Removals are read last, so that a replacement is never seen without the removal that preceded it.
     let removed = client.records::<Removal>().await?;
     let roster =

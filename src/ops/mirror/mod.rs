@@ -4,7 +4,7 @@
 //! applied exactly once, whichever side is killed. The statements are plain SQL, so that compatible databases work too.
 //! None is prepared under a name, because a pool in transaction mode shares each connection among its clients.
 //!
-//! Private and direct posts never reach the mirror: it reads the export in [`Scope::Unrestricted`], from which the cluster
+//! Private and direct posts never reach the mirror: it reads the export in [`Scope::Public`], from which the cluster
 //! omits them and every reference to them.
 
 mod batch;
@@ -141,7 +141,7 @@ impl Mirror<'_> {
         } else {
             convert::from_text(&stored).ok_or_else(invalid)?
         };
-        let mut exporter = Exporter::new(self.client, Scope::Unrestricted, start, Until::Interrupted, self.reporter);
+        let mut exporter = Exporter::new(self.client, Scope::Public, start, Until::Interrupted, self.reporter);
         let mut next = exporter.next_page().await?;
         let mut corrected = None;
         while let Some(page) = next {

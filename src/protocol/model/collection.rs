@@ -15,7 +15,6 @@ macro_rules! collections {
         /// A kind of record, such as follows, likes or display names.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u8)]
-        #[non_exhaustive]
         pub enum Collection { $($($(#[$doc])* $name = $number,)*)* }
 
         /// Encodes a collection by its name, as exports do.
@@ -23,7 +22,6 @@ macro_rules! collections {
         #[serde(remote = "Collection", rename_all = "snake_case")]
         enum ByName { $($($(#[serde(rename = $rename)])? $name,)*)* }
 
-        #[doc(hidden)]
         impl Collection {
             /// Every collection.
             pub const ALL: &[Self] = &[$($(Self::$name,)*)*];
@@ -103,7 +101,7 @@ collections! {
         /// Up to which message the owner has removed a conversation from the list.
         ConversationRemoved = 26,
     }
-    since limits::VERSION_5 => {
+    since 5 => {
         /// The cluster's account at an ACME server.
         AcmeAccount = 27,
         /// The gateways' certificate and its private key.
@@ -121,7 +119,7 @@ collections! {
         /// A piece of the configuration for new machines.
         HostConfiguration = 34,
     }
-    since limits::VERSION_6 => {
+    since 6 => {
         /// An upload that is not attached yet, by its id. It expires a day after its last write, and a tombstone ends it for good.
         Upload = 35,
         /// The profile picture.
@@ -137,7 +135,7 @@ collections! {
         /// A custom emoji, by its shortcode.
         Emoji = 41,
     }
-    since limits::VERSION_7 => {
+    since 7 => {
         /// A background job that waits for its time or for another attempt, by the hash of its task.
         Job = 42,
         /// How far a gateway has handled the jobs that log entries cause.
@@ -221,7 +219,7 @@ collections! {
         /// The address for password resets. It grants access to the account, so it is not exported.
         EmailAddress = 82,
     }
-    since limits::VERSION_9 => {
+    since 9 => {
         /// The id of the upload that an attachment of a deleted post has become, by its old id. Only the primary writes it.
         Redraft = 83,
         /// A post as it was reported. Only the primary writes it.
@@ -233,7 +231,7 @@ collections! {
         /// Picture descriptions, attribution domains and further profile fields.
         ProfileExtras = 87,
     }
-    since limits::VERSION_10 => {
+    since 10 => {
         /// The registration or a token of an app that no user has authorized. Each slot is an owner without a name.
         AppSlot = 88,
         /// The id up to which compaction has removed the writes of another record. Only the primary writes it.
@@ -259,7 +257,7 @@ collections! {
         /// A part of the blocks, unfollows and locks that precede a restricted post, by its hash. Only the primary writes it.
         Exclusions = 99,
     }
-    since limits::VERSION_11 => {
+    since 11 => {
         /// The site's URL and signing key towards other servers.
         FederationSite = 100,
         /// While it is on, new posts leave the site. A gateway makes it follow the setting.
@@ -287,7 +285,7 @@ collections! {
         /// The URI of a remote account's latest request to follow a local one. Under its own id, it has markers of activities.
         FollowActivity = 112,
     }
-    since limits::VERSION_13 => {
+    since 13 => {
         /// Why a gateway has sent a post again. It precedes that attempt's entry. Only the primary writes this and the next three.
         PostAttempt = 113,
         /// How far a host has shown the owner's inbox to apps, by the hash of the host's name.
@@ -311,17 +309,17 @@ collections! {
         /// A subscription to an ActivityPub relay.
         Relay = 123,
     }
-    since limits::VERSION_13 => {
+    since 13 => {
         /// A server that the owner blocks, by the hash of its domain.
         DomainBlock = 128,
     }
-    since limits::VERSION_14 => {
+    since 14 => {
         /// A notification from the site, for one account or for the staff.
         SiteNotice = 136,
         /// Whether the owner wants content warnings and sensitive media opened.
         ReadingPreferences = 137,
     }
-    since limits::VERSION_14 => {
+    since 14 => {
         /// A decision of staff about many accounts.
         BulkAction = 144,
         /// A part of the list of those accounts.
@@ -331,7 +329,7 @@ collections! {
         /// The decision to undo a bulk action.
         BulkUndo = 147,
     }
-    since limits::VERSION_14 => {
+    since 14 => {
         /// The IP address of the sign-up with this account id.
         SignUpAddress = 160,
         /// The latest applicant for a name, by the hash of that name.
@@ -349,7 +347,7 @@ collections! {
         /// The time by which the posts of the account with this id age.
         AutoDeleteClock = 167,
     }
-    since gaggle_base::capability::STANDING => {
+    since 14 => {
         /// A decision of the moderators, as its subject reads it.
         Strike = 172,
         /// A user's objection to a strike. A gateway writes it, because a suspended account cannot.
@@ -361,7 +359,7 @@ collections! {
         /// The reports by and about a deleted account stay. Only the primary writes it.
         KeptReports = 176,
     }
-    since limits::VERSION_14 => {
+    since 14 => {
         /// An admin's latest request to retry the queue of a server at once.
         DeliveryRetry = 180,
         /// The owner, a remote account, has fetched this local post with a signature.
@@ -371,7 +369,7 @@ collections! {
         /// A part of a received activity whose target only an absent host can have.
         Deferred = 183,
     }
-    since limits::VERSION_14 => {
+    since 14 => {
         /// What the posts of a spam wave have in common.
         Wave = 152,
         /// Some of the posts of a wave.
@@ -383,25 +381,25 @@ collections! {
         /// A hashtag, link or post that staff have removed from trends, by its hash.
         TrendRejection = 156,
     }
-    since gaggle_base::capability::SUSPENSION_LOCKS => {
+    since 15 => {
         /// Nobody can log in to this account, export it or delete it until its current suspension ends.
         SuspensionLock = 184,
     }
-    since gaggle_base::capability::LANGUAGES => {
+    since 15 => {
         /// The code of the language in which the site writes to the owner.
         Locale = 185,
         /// The codes of the languages that the owner's public timelines show, separated by spaces.
         ReadingLanguages = 186,
     }
-    since gaggle_base::capability::FORWARDING => {
+    since 16 => {
         /// A part of an activity that the site forwards, or an empty marker that it has been queued.
         Forwarded = 187,
     }
-    since gaggle_base::capability::LOOPS => {
+    since 17 => {
         /// The hashes of the URLs of those videos of a remote post that are animations.
         Loops = 188,
     }
-    since gaggle_base::capability::NARROW_AUDIENCES => {
+    since 17 => {
         /// Which of the owner's posts anonymous clients see, unless they see all public and unlisted ones.
         WebVisibility = 189,
         /// While it is on, search engines are asked to leave the owner's pages out.
@@ -409,7 +407,7 @@ collections! {
         /// An account that cannot log in or act, while its posts stay.
         Disabled = 191,
     }
-    since gaggle_base::capability::TAKEOVER => {
+    since 17 => {
         /// How the server that the site has taken over has published the account with this id.
         FormerAccount = 192,
         /// The private key of that account.
@@ -438,7 +436,6 @@ impl<'de> Deserialize<'de> for Collection {
 positional!(Collection);
 
 /// What a client must know to plan a command for an older cluster.
-#[doc(hidden)]
 impl Collection {
     /// The texts in which an account describes itself, with their limits in characters. They are cleared when it is deleted.
     pub const PROFILE_TEXTS: [(Self, usize); 3] = [

@@ -44,7 +44,7 @@ pub struct DeliveryRetry {
     pub id: UserId,
 }
 
-/// A part of a received activity that waits for a host. Since version 14.
+/// A part of a received activity that waits for a host.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct DeferredPart {

@@ -31,10 +31,10 @@ pub struct FederationSite {
     /// The RSA key with which all its accounts sign, as PKCS #8.
     #[cbor(n(1), with = "minicbor::bytes")]
     pub key: Vec<u8>,
-    /// The domain in its handles, if that is not the host of its URL. Since cluster version 17.
+    /// The domain in its handles, if that is not the host of its URL.
     #[n(2)]
     pub handle_domain: Option<String>,
-    /// Set if the site has taken another server over. Since cluster version 17.
+    /// Set if the site has taken another server over.
     #[n(3)]
     pub takeover: Option<Takeover>,
 }
@@ -267,10 +267,10 @@ pub enum Received {
     /// Rejects a quote of one of the account's posts.
     #[n(13)]
     RejectQuote(#[n(0)] PostId),
-    /// Hides a post or withdraws a stamp that its server does not find, until it is served again. Since version 14.
+    /// Hides a post or withdraws a stamp that its server does not find, until it is served again.
     #[n(20)]
     Missing(#[n(0)] String),
-    /// A boost that public timelines omit. Since version 16.
+    /// A boost that public timelines omit.
     #[n(21)]
     UnlistedBoost(#[n(0)] String, #[n(1)] PostId),
 }
@@ -328,10 +328,10 @@ pub struct RemoteDraft {
     /// Set if it was fetched long after this date. It is then listed there, and is not news.
     #[n(8)]
     pub backdated: Option<Wall>,
-    /// Its counts and policy, and how it has arrived. Since cluster version 13.
+    /// Its counts and policy, and how it has arrived.
     #[n(9)]
     pub state: Option<(RemoteState, Arrival)>,
-    /// The local author who is asked to approve this followers-only quote, and so may read it. Since version 16.
+    /// The local author who is asked to approve this followers-only quote, and so may read it.
     #[n(10)]
     pub approver: Option<UserId>,
 }
@@ -383,7 +383,7 @@ pub struct Outgoing {
     /// In a `Delayed` record, the servers that still lack it.
     #[n(5)]
     pub servers: Option<Vec<ServerId>>,
-    /// In a delete, the visibility that the post had. Since cluster version 13.
+    /// In a delete, the visibility that the post had.
     #[n(6)]
     pub visibility: Option<Visibility>,
 }
@@ -457,7 +457,7 @@ pub enum Activity {
     /// Deletes the stamp of this quote.
     #[n(17)]
     RevokeQuote(#[n(0)] PostId),
-    /// Passes on a remote author's activity, whose bytes are in the `Forwarded` records with these keys. Since version 16.
+    /// Passes on a remote author's activity, whose bytes are in the `Forwarded` records with these keys.
     #[n(18)]
     Forward(#[n(0)] Forward, #[n(1)] Vec<UserId>),
 }
@@ -657,10 +657,10 @@ pub struct RemoteAccount {
     /// `Some(true)` if its own server has suspended it.
     #[n(5)]
     pub suspended_at_origin: Option<bool>,
-    /// The timestamp of its suspension by a block, until a `KnownSuspension` record confirms that. Since version 14.
+    /// The timestamp of its suspension by a block, until a `KnownSuspension` record confirms that.
     #[n(6)]
     pub unconfirmed: Option<Hlc>,
-    /// The sanctions that have its server among their causes. Since version 15.
+    /// The sanctions that have its server among their causes.
     #[n(7)]
     pub by_server: Option<Vec<super::collection::Collection>>,
 }

@@ -37,40 +37,40 @@ pub enum Task {
     /// Sends an e-mail whose link starts with this base URL.
     #[n(70)]
     Mail(#[n(0)] String, #[n(1)] Mail),
-    /// Finishes the deletion of an account. Since cluster version 9.
+    /// Finishes the deletion of an account.
     #[n(95)]
     DeleteAccount(#[n(0)] UserId),
-    /// Suspends an account whose short id belongs to an earlier one. Since cluster version 10.
+    /// Suspends an account whose short id belongs to an earlier one.
     #[n(140)]
     SuspendTwin(#[n(0)] UserId),
-    /// Sends an incident, by the key of its record and the timestamp of a write. Since cluster version 10.
+    /// Sends an incident, by the key of its record and the timestamp of a write.
     #[n(220)]
     Alert(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Channel),
-    /// Like `Push`, for an entry that concerns the account's role. Since cluster version 10.
+    /// Like `Push`, for an entry that concerns the account's role.
     #[n(221)]
     PushStaff(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Hlc, #[n(3)] StaffTopic),
-    /// Applies or undoes the bulk action with this id. Since cluster version 14.
+    /// Applies or undoes the bulk action with this id.
     #[n(144)]
     Bulk(#[n(0)] UserId),
-    /// Ends an account's follows with the domain that it blocked at this timestamp. Since cluster version 14.
+    /// Ends an account's follows with the domain that it blocked at this timestamp.
     #[n(145)]
     BlockDomain(#[n(0)] UserId, #[n(1)] String, #[n(2)] Hlc),
-    /// E-mails an account or an applicant about the entry with this timestamp. Since cluster version 14.
+    /// E-mails an account or an applicant about the entry with this timestamp.
     #[n(160)]
     Letter(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Letter),
-    /// Notifies the users whose follows a block of a server cuts. Since cluster version 14.
+    /// Notifies the users whose follows a block of a server cuts.
     #[n(172)]
     AnnounceSeverance(#[n(0)] Severance),
-    /// Deletes an account's old posts. It has the timestamp of its cause, and the one to start at. Since cluster version 14.
+    /// Deletes an account's old posts. It has the timestamp of its cause, and the one to start at.
     #[n(161)]
     AutoDelete(#[n(0)] UserId, #[n(1)] Hlc, #[n(2)] Hlc),
-    /// Ends the follows of a remote account that staff had suspended at this timestamp. Since cluster version 15.
+    /// Ends the follows of a remote account that staff had suspended at this timestamp.
     #[n(184)]
     EndFollows(#[n(0)] UserId, #[n(1)] Hlc),
-    /// Fetches a remote post until it is gone, has an edit of this date, or a deadline has passed. Since cluster version 16.
+    /// Fetches a remote post until it is gone, has an edit of this date, or a deadline has passed.
     #[n(187)]
     Refetch(#[n(0)] PostId, #[n(1)] Option<Wall>, #[n(2)] Wall),
-    /// Finds the animations among the videos of a remote post, as of its edit with this timestamp. Since cluster version 17.
+    /// Finds the animations among the videos of a remote post, as of its edit with this timestamp.
     #[n(188)]
     FindLoops(#[n(0)] PostId, #[n(1)] Hlc),
     /// Fetches a remote account at a time when its server's cache has expired. Since cluster version 18.

@@ -1,7 +1,7 @@
 //! The data types of the microblog: what entries hold, what clients ask for, and what they get back.
 //!
 //! Nothing here reads a table. These types may gain fields and variants, because they travel with tagged optional
-//! fields ([`tagged`]). The frozen types of the version 1 protocol are in `wire::v1` and convert to and from these.
+//! fields ([`tagged`]).
 
 pub mod activity_id;
 pub mod cluster;

@@ -18,7 +18,6 @@ use gaggle_base::id::PostText;
 /// What an entry does.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(from = "Stored")]
-#[non_exhaustive]
 pub enum Payload {
     /// Claims a name for a key.
     Register(Register),
@@ -34,13 +33,11 @@ pub enum Payload {
 
 impl Payload {
     /// What a post has if other servers may know it.
-    #[doc(hidden)]
     pub fn federated(&self) -> Option<&Federated> {
         if let Self::Post(post) = self { post.extension.federated.as_deref() } else { None }
     }
 
     /// The files that it refers to.
-    #[doc(hidden)]
     pub fn media_files(&self) -> Vec<MediaFiles> {
         match self {
             Self::Post(post) => post.media_files().cloned().collect(),

@@ -58,7 +58,6 @@ impl<T: OperatorRecord> Stored<T> {
 
 /// The key of a record. A request names an account by its name (`A = String`), an entry by its id.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum RecordKey<A = UserId> {
     /// The owner's only record in the collection.
     Own,
@@ -74,7 +73,6 @@ pub enum RecordKey<A = UserId> {
 
 impl<A> RecordKey<A> {
     /// The same key with the account named in another way.
-    #[doc(hidden)]
     pub fn try_map<B, E>(self, account: impl FnOnce(A) -> Result<B, E>) -> Result<RecordKey<B>, E> {
         Ok(match self {
             Self::Own => RecordKey::Own,
@@ -88,7 +86,6 @@ impl<A> RecordKey<A> {
 
 impl RecordKey {
     /// The collection and this key as part of a table key. Within a collection, no such key is a prefix of another.
-    #[doc(hidden)]
     pub fn subject(&self, collection: Collection) -> Vec<u8> {
         let collection = &[collection as u8][..];
         match self {
@@ -102,7 +99,6 @@ impl RecordKey {
 
 impl MediaId {
     /// The key of the upload's record.
-    #[doc(hidden)]
     pub fn key<A>(self) -> RecordKey<A> {
         RecordKey::Id(self.0)
     }
@@ -110,7 +106,6 @@ impl MediaId {
 
 /// The value of a record.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Value {
     /// A toggle is on.
     On,
@@ -136,13 +131,11 @@ impl fmt::Debug for Value {
 
 impl Value {
     /// Encodes a value of a collection's declared type.
-    #[doc(hidden)]
     pub fn of<T: Encode<()>>(value: &T) -> Self {
         Self::Typed(tagged::encode(value))
     }
 
     /// Decodes a value of a collection's declared type; `None` for the tombstone.
-    #[doc(hidden)]
     pub fn get<T: for<'a> Decode<'a, ()>>(&self) -> Option<T> {
         if let Self::Typed(bytes) = self { tagged::decode(bytes).ok() } else { None }
     }
@@ -155,7 +148,6 @@ impl Value {
 
 /// One write of a record. Its owner is the user of the entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Record<A = UserId> {
     /// The collection.
     pub collection: Collection,
@@ -169,7 +161,6 @@ positional!(Record<String>, RecordKey<String>, RecordKey, Value);
 
 impl<A> Record<A> {
     /// Its value, if that is an attachment.
-    #[doc(hidden)]
     pub fn attachment(&self) -> Option<Attachment> {
         self.collection.holds_media().then(|| self.value.get()).flatten()
     }
@@ -177,7 +168,6 @@ impl<A> Record<A> {
 
 impl Record {
     /// Whether writing this record deletes its owner's account.
-    #[doc(hidden)]
     pub fn deletes_account_of(&self, owner: UserId) -> bool {
         self.collection == Collection::Suspend && self.key == RecordKey::Account(owner) && self.value == Value::On
     }
@@ -188,33 +178,31 @@ impl Record {
     }
 
     /// Whether it is a lockout, which revokes all credentials of an account: an invite for the account's id that expired at 0.
-    #[doc(hidden)]
     pub fn is_lockout(&self) -> bool {
         self.collection == Collection::Invite && matches!(&self.value, Value::Text(until) if until.as_str() == "0")
     }
 
     /// The cluster version since which every process understands it.
-    #[doc(hidden)]
     pub fn since(&self) -> u16 {
         if self.needs_version_18() {
-            return limits::VERSION_18;
+            return 18;
         }
         if self.needs_version_17() {
-            return limits::VERSION_17;
+            return 17;
         }
         if self.is_large() {
-            return limits::VERSION_16;
+            return 16;
         }
         let scheduled =
             (self.collection == Collection::ScheduledPost).then(|| self.value.get::<ScheduledPost>()).flatten();
         if scheduled.is_some_and(|one| one.post.local_only.is_some() || one.post.federated.is_some()) {
-            return limits::VERSION_11;
+            return 11;
         }
         if self.preview_image().is_some() {
-            return limits::VERSION_10;
+            return 10;
         }
         if self.exceeds_version_4() {
-            return limits::VERSION_6;
+            return 6;
         }
         if self.is_lockout() { LOCKOUT_SINCE } else { self.collection.since() }
     }
@@ -274,7 +262,6 @@ impl Record {
     }
 
     /// Whether a process before version 6 would reject its hashtag, or the number of code points in its text.
-    #[doc(hidden)]
     pub fn exceeds_version_4(&self) -> bool {
         let limit = Collection::PROFILE_TEXTS.into_iter().find(|(text, _)| *text == self.collection);
         match (&self.key, &self.value, limit) {

@@ -24,7 +24,7 @@ pub struct Relay {
     /// Why the last attempt to subscribe has failed.
     #[n(4)]
     pub error: Option<String>,
-    /// Set if it gets the site's public posts. Once it has accepted, this is its inbox. Since cluster version 14.
+    /// Set if it gets the site's public posts. Once it has accepted, this is its inbox.
     #[n(5)]
     pub publish_to: Option<String>,
 }

@@ -13,6 +13,9 @@ use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 
+/// The version that introduced remote accounts and posts.
+pub const FEDERATED_SINCE: u16 = 11;
+
 /// The first half of every [`remote_key`].
 const REMOTE_KEY_MARK: [u8; 16] = *b"gaggle remote\0\0\0";
 
@@ -94,7 +97,7 @@ impl Federated {
     /// The cluster version since which every process understands it.
     pub(super) fn since(&self) -> u16 {
         let has_update = self.remote.as_ref().is_some_and(|remote| remote.update.is_some());
-        if has_update || self.missing_parent().is_some() { limits::VERSION_14 } else { limits::VERSION_11 }
+        if has_update || self.missing_parent().is_some() { 14 } else { FEDERATED_SINCE }
     }
 
     /// Whether both are versions of a remote post, and this one does not replace the other although it has arrived later.
@@ -118,11 +121,11 @@ pub struct RemotePost {
     /// Its [`RemoteContent`].
     #[n(2)]
     pub body: Body,
-    /// The [`key_of`] the URI that it replies to, if that post was not stored then. Since cluster version 14.
+    /// The [`key_of`] the URI that it replies to, if that post was not stored then.
     #[n(3)]
     pub missing_parent: Option<UserId>,
     /// In an edit, the [`key_of`] the id of the `Update` that brought it. Only such an edit replaces a version with the same
-    /// date. Since cluster version 14.
+    /// date.
     #[n(4)]
     pub update: Option<UserId>,
 }

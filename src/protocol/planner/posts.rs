@@ -141,7 +141,7 @@ pub(super) fn returned(
     scope: Scope,
 ) -> Result<Target, Refusal> {
     let target = find(facts, plan, post)?;
-    if scope == Scope::Unrestricted && target.audience.visibility.is_restricted() {
+    if scope == Scope::Public && target.audience.visibility.is_restricted() {
         return Err(Reason::RestrictedPost.into());
     }
     plan.outcome.query = Some(PostRef::Permanent(target.id.clone()).query());

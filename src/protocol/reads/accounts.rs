@@ -21,12 +21,12 @@ pub fn search(text: String, after: String) -> Read<(Vec<Profile>, Option<String>
 /// The first of the accounts that match a text and that the caller follows.
 pub fn search_followed(text: String) -> Read<Vec<Profile>> {
     let query = Query::Personal(PersonalQuery::FollowedMatches(text));
-    Read::new(query, decoder!(Profiles { profiles, .. } => profiles)).or_empty()
+    Read::new(query, decoder!(Profiles { profiles, .. } => profiles))
 }
 
 /// How long the caller's new posts may be.
 pub fn post_limit() -> Read<TextLimit> {
-    Read::tagged(Query::Personal(PersonalQuery::PostLimit)).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::PostLimit))
 }
 
 /// One page of the discoverable accounts.
@@ -46,25 +46,25 @@ pub fn related(list: Related, range: TimeRange, last: Option<String>) -> Read<Ve
 
 /// The caller's settings for each of these accounts.
 pub fn options(accounts: Vec<UserId>) -> Read<Vec<AccountOptions>> {
-    Read::tagged(Query::Personal(PersonalQuery::AccountOptions(accounts))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::AccountOptions(accounts)))
 }
 
 /// Accounts to follow, each with the number of the caller's followees who follow it.
 pub fn suggestions(limit: u32) -> Read<Vec<(u32, Profile)>> {
-    Read::new(Query::Suggestions(limit), decoder!(Suggestions(found) => found)).or_empty()
+    Read::new(Query::Suggestions(limit), decoder!(Suggestions(found) => found))
 }
 
 /// The name of the account whose invite the caller registered with.
 pub fn inviter() -> Read<Option<String>> {
-    Read::tagged(Query::Personal(PersonalQuery::Inviter)).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::Inviter))
 }
 
 /// The names of the members of one of the caller's lists.
 pub fn list_members(list: u64) -> Read<Vec<String>> {
-    Read::tagged(Query::Personal(PersonalQuery::ListMembers(list))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::ListMembers(list)))
 }
 
 /// The ids of the caller's lists that have an account.
 pub fn lists_with(account: UserId) -> Read<Vec<u64>> {
-    Read::tagged(Query::Personal(PersonalQuery::ListsWith(account))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::ListsWith(account)))
 }

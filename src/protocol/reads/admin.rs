@@ -80,12 +80,12 @@ pub fn selected_ids(selection: Selection, range: TimeRange) -> Read<Listing<User
 
 /// The invite that each of these accounts registered with.
 pub fn invitations(users: Vec<UserId>) -> Read<Vec<Option<Invitation>>> {
-    Read::tagged(Query::Admin(AdminQuery::Invitations(users))).or_empty()
+    Read::tagged(Query::Admin(AdminQuery::Invitations(users)))
 }
 
 /// The first applicant after an id, and when it signed up, even if that is decided by now.
 pub fn applicant(after: UserId) -> Read<Option<(Hlc, UserId)>> {
-    Read::tagged(Query::Admin(AdminQuery::Applicant(after))).or_empty()
+    Read::tagged(Query::Admin(AdminQuery::Applicant(after)))
 }
 
 /// One page of what staff have done about an account.

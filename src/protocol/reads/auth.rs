@@ -16,12 +16,12 @@ pub fn app(id: UserId) -> Read<Option<PostText>> {
 
 /// The state of an app's own token.
 pub fn app_token(id: UserId) -> Read<Option<PostText>> {
-    Read::new(Query::AppToken(id), decoder!(Value(value) => value.into_text())).or_empty()
+    Read::new(Query::AppToken(id), decoder!(Value(value) => value.into_text()))
 }
 
 /// Whether a device is known to be revoked.
 pub fn is_revoked(device: UserId) -> Read<bool> {
-    Read::tagged(Query::Personal(PersonalQuery::IsRevoked(device))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::IsRevoked(device)))
 }
 
 /// When an invite expires, if staff have issued it.
@@ -30,31 +30,29 @@ pub fn invite_expiry(code: &str) -> Read<Option<Wall>> {
         Query::invite_expiry(code),
         decoder!(Value(value) => value.into_text().and_then(|until| until.as_str().parse().ok()).map(Wall)),
     )
-    .or_empty()
 }
 
 /// The invites that can be used at a time, the newest first.
 pub fn invites(now: Wall) -> Read<Vec<OpenInvite>> {
-    Read::tagged(Query::Invites(now)).or_empty()
+    Read::tagged(Query::Invites(now))
 }
 
 /// The accounts with a confirmed e-mail address that have this name or address.
 pub fn mailboxes(name_or_address: String) -> Read<Vec<Mailbox>> {
-    Read::tagged(Query::Mailboxes(name_or_address)).or_empty()
+    Read::tagged(Query::Mailboxes(name_or_address))
 }
 
 /// What protects the caller's account besides its password.
 pub fn security() -> Read<Security> {
-    Read::tagged(Query::Security).or_empty()
+    Read::tagged(Query::Security)
 }
 
 /// Whether sign-ups without an invite await approval.
 pub fn is_approval_required() -> Read<bool> {
     Read::new(Query::Record(Collection::SignUpApproval, RecordKey::Own), decoder!(Value(value) => value == Value::On))
-        .or_empty()
 }
 
 /// The sign-up that would become this account.
 pub fn sign_up(user: UserId) -> Read<Option<SignUp>> {
-    Read::new(Query::Record(Collection::SignUp, RecordKey::Id(user)), decoder!(Value(value) => value.get())).or_empty()
+    Read::new(Query::Record(Collection::SignUp, RecordKey::Id(user)), decoder!(Value(value) => value.get()))
 }

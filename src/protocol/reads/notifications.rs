@@ -23,12 +23,11 @@ pub fn last_before(before: Option<Timestamp>) -> Read<Option<Notification>> {
 /// The newest notifications that the caller's policy has filtered.
 pub fn filtered() -> Read<Vec<Notification>> {
     Read::new(Query::Personal(PersonalQuery::FilteredNotifications), decoder!(Notifications { found, .. } => found))
-        .or_empty()
 }
 
 /// What apps have been shown of the inbox; `None` in an older cluster.
 pub fn inbox() -> Read<Option<InboxState>> {
-    Read::tagged(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO)))
 }
 
 /// The push subscription of a device.

@@ -12,13 +12,12 @@ use gaggle_base::id::RequestId;
 
 /// The ids of a post and its ancestors.
 pub fn ancestors(post: PostId) -> Read<Vec<PostId>> {
-    Read::tagged(Query::Personal(PersonalQuery::Ancestors(post))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::Ancestors(post)))
 }
 
 /// The caller's post that a request has deleted.
 pub fn deleted_by(id: RequestId) -> Read<Option<PostView>> {
     Read::new(Query::Personal(PersonalQuery::DeletedBy(id)), decoder!(Posts { mut posts, .. } => posts.pop()))
-        .or_empty()
 }
 
 /// One of the caller's uploads.

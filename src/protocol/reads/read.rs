@@ -13,13 +13,11 @@ pub struct Read<T> {
     pub query: Query,
     /// Takes the result from a response; `None` if that is of another kind.
     pub decode: fn(QueryResponse) -> Option<T>,
-    /// The result in a cluster that is too old for the query. Without it, that is an error.
-    pub before_upgrade: Option<fn() -> T>,
 }
 
 impl<T> Read<T> {
     pub(super) fn new(query: Query, decode: fn(QueryResponse) -> Option<T>) -> Self {
-        Self { query, decode, before_upgrade: None }
+        Self { query, decode }
     }
 
     /// A query whose response is a tagged value.
@@ -28,14 +26,6 @@ impl<T> Read<T> {
         T: for<'a> Decode<'a, ()>,
     {
         Self::new(query, decoder!(Value(value) => value.get()?))
-    }
-
-    /// Makes the result empty in an older cluster, which cannot have stored what it asks for.
-    pub fn or_empty(self) -> Self
-    where
-        T: Default,
-    {
-        Self { before_upgrade: Some(T::default), ..self }
     }
 }
 

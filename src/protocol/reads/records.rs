@@ -33,12 +33,12 @@ pub fn of_cluster(of: Collection, after: Option<UserId>) -> Read<(Vec<ClusterIte
 
 /// Whether a request with this id is stored for the caller or the operators. Only for gateways.
 pub fn has_request(id: RequestId) -> Read<bool> {
-    Read::tagged(Query::Personal(PersonalQuery::HasRequest(id))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::HasRequest(id)))
 }
 
 /// When a request of the caller or the operators was stored.
 pub fn request_date(id: RequestId) -> Read<Option<Wall>> {
-    Read::tagged(Query::Personal(PersonalQuery::RequestDate(id))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::RequestDate(id)))
 }
 
 /// The key of one of the cluster's records, the timestamp of its last write, and its value.

@@ -13,14 +13,14 @@ pub fn totals() -> Read<(u64, u64)> {
     Read::new(Query::Totals, decoder!(Totals { accounts, posts } => (accounts, posts)))
 }
 
-/// The cluster version; `None` from an older primary.
-pub fn version() -> Read<Option<u16>> {
-    Read::tagged(Query::Version).or_empty()
+/// The cluster version.
+pub fn version() -> Read<u16> {
+    Read::tagged(Query::Version)
 }
 
 /// The corrections of dates; `None` in an older cluster.
 pub fn calendar() -> Read<Option<Calendar>> {
-    Read::tagged(Query::Calendar).or_empty()
+    Read::tagged(Query::Calendar)
 }
 
 /// The jobs that are due at a time, and those of the entries after `scanned`. Only for gateways.

@@ -14,19 +14,17 @@ use gaggle_base::id::UserId;
 
 /// The caller's strikes, the newest first.
 pub fn strikes() -> Read<Vec<StrikeView>> {
-    Read::tagged(Query::Standing(StandingQuery::Strikes)).or_empty()
+    Read::tagged(Query::Standing(StandingQuery::Strikes))
 }
 
 /// One page of the accounts whose follows with the caller were cut.
 pub fn severed(after: Option<UserId>) -> Read<Page<SeveredTie>> {
-    let read = Read::tagged(Query::Standing(StandingQuery::Severed(after)));
-    Read { before_upgrade: Some(|| Page { items: Vec::new(), next: None }), ..read }
+    Read::tagged(Query::Standing(StandingQuery::Severed(after)))
 }
 
 /// One page of appeals, by the time at which they were filed.
 pub fn appeals(is_pending: Option<bool>, range: TimeRange) -> Read<Listing<StrikeView>> {
-    let read = Read::tagged(Query::Standing(StandingQuery::Appeals(is_pending, range)));
-    Read { before_upgrade: Some(|| Listing { found: Vec::new(), is_full: false }), ..read }
+    Read::tagged(Query::Standing(StandingQuery::Appeals(is_pending, range)))
 }
 
 /// Some of the notices that a block still needs, with their keys.
@@ -36,7 +34,7 @@ pub fn missing_notices(block: Severance) -> Read<Vec<(UserId, SiteNotice)>> {
 
 /// The number of local accounts that are suspended or deleted.
 pub fn inactive_accounts() -> Read<u64> {
-    Read::tagged(Query::Standing(StandingQuery::InactiveAccounts)).or_empty()
+    Read::tagged(Query::Standing(StandingQuery::InactiveAccounts))
 }
 
 /// One page of removed posts, each as the URLs of its attachments on other servers.

@@ -17,5 +17,5 @@ pub fn followed(range: TimeRange) -> Read<Vec<(Hlc, String)>> {
 
 /// The hashtags on an account's profile.
 pub fn featured(name: String) -> Read<Vec<String>> {
-    Read::tagged(Query::Personal(PersonalQuery::FeaturedTags(name))).or_empty()
+    Read::tagged(Query::Personal(PersonalQuery::FeaturedTags(name)))
 }

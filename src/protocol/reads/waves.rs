@@ -9,7 +9,7 @@ use gaggle_base::time::{Hlc, Wall};
 
 /// Cases, the newest first.
 pub fn cases(selection: Selection) -> Read<Vec<Case>> {
-    Read::tagged(Query::Admin(AdminQuery::Waves(WaveQuery::Cases(selection)))).or_empty()
+    Read::tagged(Query::Admin(AdminQuery::Waves(WaveQuery::Cases(selection))))
 }
 
 /// Some senders of the case that has this wave, each with the timestamp of its first post, in descending order.

@@ -2,13 +2,8 @@
 //!
 //! A client opens one bidirectional stream for its requests: `ClientFrame`s one way, `ServerFrame`s the other. Any
 //! number of requests may be in flight, and responses arrive in any order. A live feed has a stream of its own: one
-//! `Follow` frame, then `FeedFrame`s back.
-//!
-//! There are two protocols. The messages of version 1 are positional and frozen. Those of version 2, at the end of each
-//! enum, carry model types with tagged fields, and are used if both sides know wire version 4. A request gets its
-//! response in the same protocol.
+//! `Subscribe` frame, then `FeedFrame`s back.
 
-use std::borrow::Cow;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -18,59 +13,28 @@ pub use crate::model::requests::act::{ActTerms, Attempt};
 use crate::model::requests::command::Action;
 pub use crate::model::requests::command::{Command, Outcome};
 use crate::model::requests::operation::Operation;
-use crate::model::requests::query::{Query, Scope, StreamKind};
+use crate::model::requests::query::{Query, StreamKind};
 use crate::model::requests::response::{QueryResponse, StreamEvent};
 use crate::model::tagged;
-use crate::model::users::personal::PersonalQuery;
 use crate::wire::frame::{self, FrameError};
 use crate::wire::health::ClusterHealth;
 use crate::wire::heartbeat::{Duty, Life};
+use crate::wire::previous::{PreviousQuery, PreviousResponse, PreviousWrite};
 use crate::wire::report::{HostHealth, HostReport};
-use crate::wire::v1::read::{Answer, FeedItem, LiveList, Question};
-use crate::wire::v1::write::WriteOp;
-use crate::wire::{TAGGED_SINCE, Versions};
+use crate::wire::{Retired, VERSION_OLDEST, Versions};
 use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, ProcessId, PublicKey, RequestId, SessionToken, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::topology::{AckLevel, Role};
 
-/// A version 1 subscription.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Followed {
-    /// The key to act with, if not the connection's own (see [`Request::key`]).
-    pub key: Option<PublicKey>,
-    /// What the feed delivers.
-    pub list: LiveList,
-}
-
-impl From<LiveList> for Followed {
-    fn from(list: LiveList) -> Self {
-        Self { key: None, list }
-    }
-}
-
-/// A subscription in either protocol.
+/// A subscription.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct StreamRequest {
     /// The key to act with, if not the connection's own (see [`Request::key`]).
     pub key: Option<PublicKey>,
+    /// What the stream delivers.
     pub kind: StreamKind,
-    /// [`Scope::Unrestricted`] stands for version 1.
-    pub scope: Scope,
-}
-
-impl From<Followed> for StreamRequest {
-    fn from(Followed { key, list }: Followed) -> Self {
-        Self { key, kind: list.into(), scope: Scope::Unrestricted }
-    }
-}
-
-impl From<LiveList> for StreamRequest {
-    fn from(list: LiveList) -> Self {
-        Followed::from(list).into()
-    }
 }
 
 /// Client to process.
@@ -83,16 +47,9 @@ pub enum ClientFrame {
     },
     /// A request.
     Request(Request),
-    /// The first and only frame of a feed's stream.
-    Follow {
-        /// What the feed delivers.
-        list: Followed,
-        /// What the client has seen; the feed waits until the host holds it.
-        token: SessionToken,
-        /// The feed begins after this cursor.
-        since: VersionVector,
-    },
-    /// The first and only frame of a version 2 stream.
+    /// Unused.
+    Retired(Retired),
+    /// The first and only frame of a stream.
     Subscribe {
         /// The key to act with, if not the connection's own (see [`Request::key`]).
         key: Option<PublicKey>,
@@ -104,17 +61,16 @@ pub enum ClientFrame {
         /// The stream begins after this cursor.
         since: VersionVector,
     },
-    /// The first and only frame of a stream that then carries the events of the connection's later version 2 streams, each
-    /// event once. Only for processes of the cluster. Since version 10.
+    /// The first and only frame of a stream that then carries the events of the connection's later streams, each
+    /// event once. Only for processes of the cluster.
     Multiplex,
-    /// A write that a gateway sends for an app. Since version 13.
+    /// A write that a gateway sends for an app.
     Act(Request, #[serde(with = "tagged::lenient")] ActTerms),
 }
 
 impl ClientFrame {
     /// Decodes a frame. If it is a request whose body is unknown or invalid, the body becomes [`RequestBody::Unsupported`].
     /// That request then gets an error and the connection lives, which all users of a gateway share.
-    #[doc(hidden)]
     pub fn decode(bytes: &[u8]) -> Result<Self, FrameError> {
         const REQUEST: u32 = 1;
         const ACT: u32 = 5;
@@ -153,25 +109,13 @@ pub enum RequestBody {
         /// The process, which must be on the same host as the one that receives the request.
         process: ProcessId,
     },
-    /// A version 1 write.
-    Write {
-        /// The idempotency key.
-        id: RequestId,
-        /// The write.
-        op: WriteOp,
-        /// How many replicas to wait for; the cluster's level if none.
-        ack: Option<AckLevel>,
-    },
-    /// A version 1 read.
-    Ask(Question),
-    /// A write that another cluster exported. For operators.
-    Import {
-        /// The idempotency key that it had there.
-        id: RequestId,
-        /// The write.
-        op: WriteOp,
-    },
-    /// A version 2 write.
+    /// A write that only the last release sends. It is translated before a node sees it.
+    PreviousWrite(PreviousWrite),
+    /// The same for a query.
+    PreviousQuery(PreviousQuery),
+    /// Unused.
+    Retired(Retired),
+    /// A write.
     Execute {
         /// The idempotency key.
         id: RequestId,
@@ -181,9 +125,9 @@ pub enum RequestBody {
         /// How many replicas to wait for; the cluster's level if none.
         ack: Option<AckLevel>,
     },
-    /// A version 2 read.
+    /// A read.
     Query(#[serde(with = "tagged::exact")] Query),
-    /// A version 2 write that another cluster exported. For operators.
+    /// A write that another cluster exported. For operators.
     Replay {
         /// The idempotency key that it had there.
         id: RequestId,
@@ -191,12 +135,12 @@ pub enum RequestBody {
         #[serde(with = "tagged::exact")]
         op: Operation,
     },
-    /// [`Self::Status`] with what the processes report. Since version 5.
+    /// [`Self::Status`] with what the processes report.
     Health,
     /// Stands for a request that the process cannot read, or that is newer than the connection's version. It is never sent.
     #[serde(skip_serializing)]
     Unsupported,
-    /// A compound write. Since version 9.
+    /// A compound write.
     Perform {
         /// The idempotency key.
         id: RequestId,
@@ -210,117 +154,48 @@ pub enum RequestBody {
 
 impl RequestBody {
     /// The shortest query, which clients send to check that a server responds.
-    pub const PROBE: Self = Self::Ask(Question::WhoAmI);
+    pub const PROBE: Self = Self::Query(Query::WhoAmI);
 
     /// The wire version that a connection needs for it.
-    #[doc(hidden)]
     pub fn since(&self) -> u16 {
-        match self {
-            Self::Perform { command, .. } if matches!(*command.0, Action::UpdateFilter(..)) => {
-                capability::FILTER_UPDATES
-            }
-            Self::Perform { command, .. } if matches!(*command.0, Action::TakeOver(..)) => capability::TAKEOVER,
-            Self::Perform { command, .. }
-                if matches!(*command.0, Action::Boost(..) | Action::Share(..) | Action::Block(_)) =>
-            {
-                capability::ONE_AUDIENCE
-            }
-            Self::Perform { .. } => capability::COMMANDS,
-            Self::Query(Query::Standing(_)) => capability::STANDING,
-            Self::Query(Query::Personal(PersonalQuery::RequestDate(_))) => capability::KEY_EXPIRY,
-            Self::Query(Query::Personal(PersonalQuery::PostLimit | PersonalQuery::FollowedMatches(_))) => {
-                capability::LONG_TEXTS
-            }
-            Self::Execute { .. } | Self::Query(_) | Self::Replay { .. } | Self::Health => TAGGED_SINCE,
-            Self::Assign | Self::Status | Self::Drain { .. } | Self::Unsupported => 0,
-            Self::Write { .. } | Self::Ask(_) | Self::Import { .. } => 0,
+        match self.action() {
+            Some(Action::Boost(..) | Action::Share(..) | Action::Block(_)) => capability::ONE_AUDIENCE,
+            _ => VERSION_OLDEST,
         }
     }
 
-    /// Whether a process of this wire version accepts its size, in a cluster with so many origins. A larger request would
-    /// close the connection.
-    #[doc(hidden)]
-    pub fn fits(&self, version: u16, origins: impl FnOnce() -> usize) -> bool {
+    /// Whether a process accepts its size, in a cluster with so many origins. A larger request would close the connection.
+    pub fn fits(&self, origins: impl FnOnce() -> usize) -> bool {
         let bytes = gaggle_base::convert::encode(self).len();
         bytes <= limits::CLIENT_BODY_BYTES_MAX
-            || (bytes <= limits::LARGE_BODY_BYTES_MAX && version >= capability::LONG_TEXTS && self.write_id().is_some())
-            || (bytes <= limits::WIDE_BODY_BYTES_MAX && version >= capability::WIDE_LIMITS && self.write_id().is_some())
+            || (bytes <= limits::WIDE_BODY_BYTES_MAX && self.write_id().is_some())
             || (bytes <= limits::LONG_BODY_BYTES_MAX && origins() > limits::TOKEN_ORIGINS_MAX)
     }
 
     /// What it requests, if it is a command.
-    #[doc(hidden)]
     pub fn action(&self) -> Option<&Action> {
         if let Self::Perform { command, .. } = self { Some(&command.0) } else { None }
     }
 
     /// Whether it is an imported write.
-    #[doc(hidden)]
     pub fn is_import(&self) -> bool {
-        matches!(self, Self::Import { .. } | Self::Replay { .. })
+        matches!(self, Self::Replay { .. })
     }
 
     /// The idempotency key, if it is a write.
-    #[doc(hidden)]
     pub fn write_id(&self) -> Option<&RequestId> {
-        match self {
-            Self::Write { id, .. }
-            | Self::Import { id, .. }
-            | Self::Execute { id, .. }
-            | Self::Replay { id, .. }
-            | Self::Perform { id, .. } => Some(id),
-            Self::Assign
-            | Self::Status
-            | Self::Health
-            | Self::Drain { .. }
-            | Self::Ask(_)
-            | Self::Query(_)
-            | Self::Unsupported => None,
-        }
+        let (Self::Execute { id, .. } | Self::Replay { id, .. } | Self::Perform { id, .. }) = self else { return None };
+        Some(id)
     }
 
-    /// The write, in either protocol.
-    #[doc(hidden)]
-    pub fn operation(&self) -> Option<Cow<'_, Operation>> {
-        match self {
-            Self::Write { op, .. } | Self::Import { op, .. } => Some(Cow::Owned(op.clone().into())),
-            Self::Execute { op, .. } | Self::Replay { op, .. } => Some(Cow::Borrowed(op)),
-            Self::Assign
-            | Self::Perform { .. }
-            | Self::Status
-            | Self::Health
-            | Self::Drain { .. }
-            | Self::Ask(_)
-            | Self::Query(_)
-            | Self::Unsupported => None,
-        }
+    /// The write, unless it is a command.
+    pub fn operation(&self) -> Option<&Operation> {
+        if let Self::Execute { op, .. } | Self::Replay { op, .. } = self { Some(op) } else { None }
     }
 
-    /// The read, in either protocol.
-    #[doc(hidden)]
-    pub fn query(&self) -> Option<Cow<'_, Query>> {
-        if let Self::Ask(question) = self {
-            return Some(Cow::Owned(question.clone().into()));
-        }
-        if let Self::Query(query) = self { Some(Cow::Borrowed(query)) } else { None }
-    }
-
-    /// The same request in the version 1 protocol; `None` if that cannot express it.
-    #[doc(hidden)]
-    pub fn into_v1(self) -> Option<Self> {
-        Some(match self {
-            Self::Execute { op, .. } | Self::Replay { op, .. } if op.exceeds_v1() => return None,
-            Self::Execute { id, op, ack } => Self::Write { id, op: op.into_v1()?, ack },
-            Self::Query(query) => Self::Ask(query.into_v1()?),
-            Self::Replay { id, op } => Self::Import { id, op: op.into_v1()? },
-            Self::Health | Self::Unsupported | Self::Perform { .. } => return None,
-            Self::Assign
-            | Self::Status
-            | Self::Drain { .. }
-            | Self::Write { .. }
-            | Self::Ask(_)
-            | Self::Import { .. } => self,
-        })
+    /// The read.
+    pub fn query(&self) -> Option<&Query> {
+        if let Self::Query(query) = self { Some(query) } else { None }
     }
 }
 
@@ -365,10 +240,10 @@ pub enum Response {
     Status(Box<ClusterStatus>),
     /// To `Drain`: the drain has started.
     Draining,
-    /// To `Write`.
+    /// To `Execute` and `Replay`.
     Written(Written),
-    /// To `Ask`.
-    Answer(Answer),
+    /// To `PreviousQuery`.
+    Previous(PreviousResponse),
     /// The token names entries that no reachable host holds. The client removes them from its token, repeats the
     /// request, and resends its own lost writes.
     Missing {
@@ -385,7 +260,6 @@ pub enum Response {
 
 impl Response {
     /// The acknowledgement, if it has one.
-    #[doc(hidden)]
     pub fn written(&self) -> Option<&Written> {
         if let Self::Written(written) | Self::Performed(Some(written), _) = self { Some(written) } else { None }
     }
@@ -447,18 +321,11 @@ pub struct AssignedProcess {
 /// On a feed's stream, process to client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FeedFrame {
-    /// What is new, in the order of arrival.
-    Items {
-        /// May be empty, when only the cursor moves.
-        items: Vec<FeedItem>,
-        /// Resume from here.
-        cursor: VersionVector,
-        /// The entries that this frame reflects.
-        token: SessionToken,
-    },
+    /// Unused.
+    Retired(Retired),
     /// The feed ends; resume elsewhere.
     Ended(Refusal),
-    /// What is new in a version 2 stream, in the order of arrival.
+    /// What is new in a stream, in the order of arrival.
     Events {
         /// May be empty, when only the cursor moves.
         #[serde(with = "tagged::lenient")]
@@ -468,19 +335,6 @@ pub enum FeedFrame {
         /// The entries that this frame reflects.
         token: SessionToken,
     },
-}
-
-impl FeedFrame {
-    /// The frame with these events, in the protocol of a stream with this scope.
-    #[doc(hidden)]
-    pub fn in_scope(scope: Scope, events: Vec<StreamEvent>, cursor: VersionVector, token: SessionToken) -> Self {
-        match scope {
-            Scope::All => Self::Events { events, cursor, token },
-            Scope::Unrestricted => {
-                Self::Items { items: events.into_iter().filter_map(StreamEvent::into_v1).collect(), cursor, token }
-            }
-        }
-    }
 }
 
 /// The status of the whole cluster, as one process knows it.

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 
+use super::event_states::State;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 
 /// What an event is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum EventKind {
     /// A process took over a duty.
     Election,
@@ -58,7 +58,6 @@ impl EventKind {
 
 /// Something that operators should be able to look up later. It must not contain secrets or users' texts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Event {
     /// What it is about.
     pub kind: EventKind,
@@ -66,19 +65,20 @@ pub struct Event {
     pub found: String,
     /// What was done.
     pub done: String,
+    /// What other processes read from it.
+    pub state: Option<State>,
 }
 
 impl Event {
     /// An event. The runtime adds the time and the process.
     pub fn new(kind: EventKind, found: impl Into<String>, done: impl Into<String>) -> Self {
-        Self { kind, found: found.into(), done: done.into() }
+        Self { kind, found: found.into(), done: done.into(), state: None }
     }
 }
 
 /// An event in the history.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Recorded {
     /// The time by the clock of the machine that recorded it.
     #[n(0)]
@@ -98,6 +98,9 @@ pub struct Recorded {
     /// What was done.
     #[n(5)]
     pub done: String,
+    /// See [`Self::state`].
+    #[n(6)]
+    pub state: Option<State>,
 }
 
 impl Recorded {
@@ -111,7 +114,13 @@ impl Recorded {
             kind: event.kind.name().to_owned(),
             found: cut(&event.found),
             done: cut(&event.done),
+            state: event.state.clone(),
         }
+    }
+
+    /// The state that it records, if any.
+    pub fn state(&self) -> Option<State> {
+        self.state.clone().or_else(|| State::in_words_of(self))
     }
 }
 

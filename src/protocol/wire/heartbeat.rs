@@ -123,7 +123,6 @@ impl HostView {
     }
 
     /// Whether clients may be sent to its primary.
-    #[doc(hidden)]
     pub fn is_ready(&self) -> bool {
         self.serving().is_some() && self.record.fitness == Fitness::Ready
     }
@@ -150,11 +149,10 @@ pub struct Heartbeat {
     pub view: Option<HostView>,
 }
 
-/// Takes the place of a heartbeat between relays while the sender's record is unchanged. Since version 8.
+/// Takes the place of a heartbeat between relays while the sender's record is unchanged.
 ///
 /// Its fields have no tags, because it must fit into 11 bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Pulse {
     /// As [`Heartbeat::number`], in the same sequence.
     pub number: u64,

@@ -3,36 +3,33 @@
 //! A frame is a four-byte big-endian length followed by postcard bytes ([`frame`]). Entries are sent as their canonical
 //! bytes, and are never encoded again here.
 //!
-//! A released message never changes. A new message is a new variant at the end of its enum, and is sent only to peers
-//! whose `Hello` includes its version. Each message between processes states that version (`since`). The sender checks
-//! it, and the receiver closes a connection that breaks the rule. The engine's `wire/golden` tests pin the bytes.
+//! A message that the last release speaks never changes. A new message is a new variant at the end of its enum, and is sent
+//! only to peers whose `Hello` includes its version. The engine's `wire/golden` tests pin the bytes.
 
 pub mod client;
-mod downgrade;
+pub mod event_states;
 pub mod events;
 pub mod frame;
 pub mod health;
 pub mod heartbeat;
 pub mod multiplex;
+pub mod previous;
 pub mod report;
-pub mod v1;
 
 use serde::{Deserialize, Serialize};
 
-/// The wire version of this build.
-pub const VERSION: u16 = gaggle_base::limits::VERSION_18;
-/// The wire version since which clients may use the version 2 protocol, whose messages have tagged fields.
-#[doc(hidden)]
-pub const TAGGED_SINCE: u16 = 4;
-/// The oldest wire version that this build understands. Version 0 was never released: it stands for an older build in the
-/// tests of upgrades, and lacks everything that says `since` version 1.
-pub const VERSION_OLDEST: u16 = 0;
+pub use gaggle_base::capability::{VERSION, VERSION_OLDEST};
+
 /// The ALPN of connections between processes.
 pub const ALPN_PEER: &[u8] = b"gaggle-peer/1";
 /// The ALPN of clients' connections.
 pub const ALPN_CLIENT: &[u8] = b"gaggle-client/1";
 /// The ALPN of connections that carry files.
 pub const ALPN_FILES: &[u8] = b"gaggle-files/1";
+
+/// The content of a variant that nobody sends any more. Postcard numbers variants by position, so the variant must stay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Retired {}
 
 /// The range of versions that one side understands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +52,15 @@ impl Versions {
     /// Whether this side understands a message that was introduced in version `since`.
     pub fn knows(self, since: u16) -> bool {
         since <= self.newest
+    }
+
+    /// Why these two sides cannot talk to each other, and what to do about it.
+    pub fn mismatch(self, other: Self) -> String {
+        let (older, newer) = if self.newest < other.newest { (self, other) } else { (other, self) };
+        format!(
+            "release 0.1.{} cannot work with 0.1.{}: upgrade to 0.1.{} first, or stop all hosts and upgrade them together",
+            older.newest, newer.newest, newer.oldest
+        )
     }
 
     /// The newest version that both sides understand.

@@ -42,13 +42,11 @@ pub struct HeardHost {
 
 impl HeardHost {
     /// A host from which nothing arrives. Either the host or the network link may be down.
-    #[doc(hidden)]
     pub fn silent(host: HostId) -> Self {
         Self { host, clock_us: 0, lost_percent: 100 }
     }
 
     /// Whether nothing arrives from the host.
-    #[doc(hidden)]
     pub fn is_silent(&self) -> bool {
         self.lost_percent == 100
     }

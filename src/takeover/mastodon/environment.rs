@@ -19,22 +19,54 @@ pub(super) struct Environment {
     pub(super) secrets: Secrets,
 }
 
-/// The name and the value in a line such as `export NAME="value" # comment`.
-fn variable(line: &str) -> Option<(String, String)> {
-    let line = line.trim();
-    let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
-    let value = value.trim();
-    let quoted = ['"', '\''].into_iter().find_map(|quote| value.strip_prefix(quote)?.split(quote).next());
-    let value = quoted.unwrap_or_else(|| value.split('#').next().unwrap_or_default().trim());
-    (!name.starts_with('#')).then(|| (name.trim().to_owned(), value.to_owned()))
+/// The variables that a takeover needs. Other lines are skipped, because Docker allows values that the parser rejects.
+const USED: [&str; 18] = [
+    "ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT",
+    "ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY",
+    "AUTHORIZED_FETCH",
+    "DISALLOW_UNAUTHENTICATED_API_ACCESS",
+    "EMAIL_DOMAIN_ALLOWLIST",
+    "EMAIL_DOMAIN_BLACKLIST",
+    "EMAIL_DOMAIN_DENYLIST",
+    "EMAIL_DOMAIN_WHITELIST",
+    "LIMITED_FEDERATION_MODE",
+    "LOCAL_DOMAIN",
+    "LOCAL_HTTPS",
+    "OMNIAUTH_ONLY",
+    "RAILS_ENV",
+    "SINGLE_USER_MODE",
+    "VAPID_PRIVATE_KEY",
+    "VAPID_PUBLIC_KEY",
+    "WEB_DOMAIN",
+    "WHITELIST_MODE",
+];
+
+/// The used variables that have a value. An error never quotes a line, which may hold a secret.
+fn variables(text: &str) -> Result<BTreeMap<String, String>, String> {
+    let mut found = BTreeMap::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        let name = line.trim().trim_start_matches("export ").split('=').next().unwrap_or_default().trim();
+        if !USED.contains(&name) {
+            continue;
+        }
+
+        // The parser would replace `$NAME` from this program's environment instead of Mastodon's.
+        let expands = line.contains('$') && !line.contains('\'');
+        match dotenvy::from_read_iter(line.as_bytes()).next() {
+            Some(Ok((name, value))) if !expands => found.insert(name, value),
+            _ => return Err(format!("line {number}: write the whole value of {name} in single quotes")),
+        };
+    }
+    found.retain(|_, value| !value.is_empty());
+    Ok(found)
 }
 
 impl Environment {
     pub(super) fn read(path: &Path) -> Result<Self, Error> {
         let text = read_file(path, FILE_BYTES_MAX);
         let text = text.map_err(|error| Error::invalid(format!("cannot read {}: {error}", path.display())))?;
-        let mut variables = BTreeMap::from_iter(text.lines().filter_map(variable));
-        variables.retain(|_, value| !value.is_empty());
+        let variables =
+            variables(&text).map_err(|why| Error::invalid(format!("cannot read {}: {why}", path.display())))?;
 
         let get = |name: &str| variables.get(name).map(String::as_str);
         let host = get("WEB_DOMAIN").or(get("LOCAL_DOMAIN"));
@@ -48,6 +80,7 @@ impl Environment {
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&str> {
+        debug_assert!(USED.contains(&name), "{name} is not read");
         self.variables.get(name).map(String::as_str)
     }
 
@@ -83,9 +116,21 @@ mod tests {
 
     #[test]
     fn a_variable_may_be_exported_quoted_and_commented() {
-        for line in ["A=b=", " export A = b= # c", "A=\"b=\" # c", "A='b='\r"] {
-            assert_eq!(variable(line), Some(("A".to_owned(), "b=".to_owned())), "{line}");
+        for line in ["WEB_DOMAIN=b=", " export WEB_DOMAIN = b= # c", "WEB_DOMAIN=\"b=\" # c", "WEB_DOMAIN='b='\r"] {
+            assert_eq!(variables(line), Ok([("WEB_DOMAIN".to_owned(), "b=".to_owned())].into()), "{line}");
         }
-        assert_eq!([variable("# A=b"), variable("")], [None, None]);
+        assert_eq!(variables("# WEB_DOMAIN=b\n\nWEB_DOMAIN=\n"), Ok(BTreeMap::new()));
+    }
+
+    #[test]
+    fn only_a_used_line_must_be_valid_and_its_error_has_no_value() {
+        let text = "SMTP_FROM_ADDRESS=Ann's site <a@b.example>\nLIMITED_FEDERATION_MODE=true\n";
+        assert_eq!(variables(text).unwrap()["LIMITED_FEDERATION_MODE"], "true");
+
+        for value in ["top secret", "$SECRET", "\"secret"] {
+            let error = variables(&format!("A=1\nVAPID_PRIVATE_KEY={value}")).unwrap_err();
+            assert_eq!(error, "line 2: write the whole value of VAPID_PRIVATE_KEY in single quotes");
+        }
+        assert_eq!(variables("VAPID_PRIVATE_KEY='a $b'").unwrap()["VAPID_PRIVATE_KEY"], "a $b");
     }
 }

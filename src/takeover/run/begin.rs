@@ -10,7 +10,6 @@ use crate::journal::{Journal, Round};
 use crate::keys;
 use crate::writer::plan::Plan;
 use crate::writer::state::Writer;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::shared::{Change, Key};
@@ -67,8 +66,7 @@ pub(super) async fn check_cluster(
 /// Waits until a gateway has given the cluster its own identity, so that none writes one later.
 async fn identity(client: &Client) -> Result<FederationSite, Error> {
     loop {
-        if client.supports(capability::TAKEOVER).await?
-            && client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On
+        if client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On
             && let Some(site) = client.record::<FederationSite>(SITE_KEY).await?
         {
             return Ok(site);

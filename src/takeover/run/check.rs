@@ -67,7 +67,7 @@ impl Outlet for Estimator<'_> {
             self.estimate.media_bytes += size.as_ref().unwrap_or(&0);
             // No file is read, so the hash of its path stands in for that of its content.
             let hash = FileHash(*blake3::hash(file.path.as_bytes()).as_bytes());
-            found.insert(file.path, size.map(|bytes| FileRef::from_parts(hash, bytes, file.content_type)));
+            found.insert(file.path, size.map(|bytes| FileRef { hash, bytes, content_type: file.content_type }));
         }
         Ok(found)
     }

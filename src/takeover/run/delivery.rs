@@ -54,7 +54,7 @@ impl Outlet for Delivery<'_> {
         for file in files.into_values() {
             match self.journal.file(&file.path)? {
                 Some(copy) => {
-                    let copy = FileRef::from_parts(copy.hash, copy.bytes, file.content_type.clone());
+                    let copy = FileRef { hash: copy.hash, bytes: copy.bytes, content_type: file.content_type.clone() };
                     found.insert(file.path.clone(), Ok(copy));
                 }
                 None => new.push(file),
@@ -95,7 +95,11 @@ async fn copy(media: &Media, hosts: &MediaFolder, file: &File) -> Result<Found<F
         Ok(opened) => hosts.store(opened).await?.map_err(|error| error.to_string()),
         Err(reason) => Err(reason),
     };
-    Ok(content.map(|content| FileRef::from_parts(content.hash, content.bytes, file.content_type.clone())))
+    Ok(content.map(|content| FileRef {
+        hash: content.hash,
+        bytes: content.bytes,
+        content_type: file.content_type.clone(),
+    }))
 }
 
 /// Judges a plan, given why each of its requests was rejected. Adds the writes that the cluster lacks to `rejected`.

@@ -5,7 +5,7 @@ use super::state::{Skip, Writer};
 use super::text::fit;
 use crate::items::{Act, File, Media};
 use gaggle_base::id::UserId;
-use gaggle_base::{build, limits};
+use gaggle_base::limits;
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Attachment, FileRef, MediaFiles, MediaId, Value, key_of, operator_id};
 use gaggle_web::entities::attachment::{original_url, preview_url};
@@ -43,7 +43,7 @@ impl Writer {
         let description = media.description.as_deref().unwrap_or_default();
         let duration = media.seconds.and_then(|seconds| std::time::Duration::try_from_secs_f64(seconds).ok());
 
-        let mut attachment = build!(Attachment {
+        let mut attachment = Attachment {
             size: media.original.size,
             preview_size,
             duration_ms: duration.and_then(|duration| duration.as_millis().try_into().ok()),
@@ -51,8 +51,8 @@ impl Writer {
             description: fit(plan, "alt text", description, limits::WIDE_DESCRIPTION_CHARS_MAX).map(String::from),
             focus: media.focus.map(|(x, y)| (hundredths(x), hundredths(y))),
             is_loop: media.is_loop.then_some(true),
-            ..Attachment::new(MediaFiles::from_parts(id, original, preview))
-        });
+            ..Attachment::new(MediaFiles { id, original, preview })
+        };
         if attachment.check().is_err() {
             attachment.blurhash = None;
         }

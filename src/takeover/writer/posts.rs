@@ -9,8 +9,8 @@ use super::state::{Account, Attention, KnownPoll, KnownPost, Relations, Skip, Wr
 use super::text::{fit, fit_line};
 use crate::items::{self, Post, Version};
 use gaggle_base::id::{PostText, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_client::text::{Format, NO_TEXT, TextLimit};
 use gaggle_client::v2::consent::Stamps;
 use gaggle_client::v2::former::{Alias, former_post};
@@ -49,13 +49,13 @@ fn kept_versions<'a>(plan: &mut Plan, versions: &'a [Version]) -> &'a [Version] 
 /// The poll of a post with this date.
 fn poll_of(poll: &items::Poll, created: Wall) -> Poll {
     let seconds = poll.ends.and_then(|ends| u32::try_from(ends.0.saturating_sub(created.0) / 1_000_000).ok());
-    build!(Poll {
+    Poll {
         options: poll.options.iter().map(|(option, _)| option.replace(char::is_control, " ")).collect(),
         seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS),
         multiple: poll.is_multiple,
         hide_totals: poll.hides_totals == Some(true),
         ..Poll::default()
-    })
+    }
 }
 
 /// One version as a request has it.
@@ -139,7 +139,7 @@ impl Writer {
 
         let Content { text, presentation, attachments } = self.content(plan, post, first, &appendix)?;
         let to = with.recipients.iter().filter(|_| post.visibility.is_restricted());
-        let request = build!(NewPost {
+        let request = NewPost {
             reply_to: with.parent.clone(),
             presentation: Some(presentation),
             visibility: Some(post.visibility),
@@ -152,7 +152,7 @@ impl Writer {
             is_markdown: first.is_markdown.filter(|is_markdown| *is_markdown),
             members_only: post.is_local_only.then_some(true),
             ..NewPost::new(text)
-        });
+        };
         Ok((request, appendix))
     }
 
@@ -171,20 +171,20 @@ impl Writer {
         let poll = request.poll.as_deref().cloned();
         let alias = Alias::Post.key(&post.id);
 
-        let request = build!(NewPost { created: Some(Hlc::at(with.date)), former: Some(alias), ..request });
+        let request = NewPost { created: Some(Hlc::at(with.date)), former: Some(alias), ..request };
         let mut revisions = Vec::new();
         let mut at = with.date;
         for (number, version) in (1..).zip(edits) {
             let Content { text, presentation, attachments } = self.content(plan, post, version, &appendix)?;
-            let change = build!(Change {
+            let change = Change {
                 text: Some(text),
                 presentation: Some(presentation),
                 attachments: Some(attachments),
                 is_markdown: version.is_markdown,
                 ..Change::default()
-            });
+            };
             at = version.at.max(Wall(at.0 + 10));
-            let op = Operation::Revision(Revision::from_parts(id.clone(), change));
+            let op = Operation::Revision(Revision { post: id.clone(), change });
             revisions.push(plan.request(Some(by.key), plan.id(&format!("edit {number}")), op, Some(at)));
         }
         plan.push(Some(by.key), id.request.clone(), Operation::Post(request), None).edits = revisions;

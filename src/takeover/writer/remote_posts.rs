@@ -7,7 +7,6 @@ use super::state::{Relations, Skip};
 use crate::items::{Media, Post, RemotePost, Version};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, capability};
 use gaggle_client::v2::federation_model::RemoteDraft;
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteActor};
@@ -72,7 +71,7 @@ pub(super) fn write(
         return Err("it is no post".into());
     };
     let now = plan.past(Wall(u64::MAX));
-    let reception = Reception { base, now, author, version: Some(capability::TAKEOVER), has_media: true };
+    let reception = Reception { base, now, author, has_media: true };
     let known =
         References { parent: with.parent.clone(), quote: with.quote.clone(), accounts: with.recipients.clone() };
     let (draft, parts) = drafts::of(&reception, &note, known, Via::Fetch).map_err(|_| "it is too large")?;
@@ -82,12 +81,12 @@ pub(super) fn write(
     let alias = Alias::Post.key(&post.id);
     let lasting = |(poll, ends, _): &(Poll, Option<Wall>, _)| {
         let seconds = ends.and_then(|ends| u32::try_from(ends.0.saturating_sub(with.date.0) / 1_000_000).ok());
-        build!(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() })
+        Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() }
     };
     let stored_poll = poll.as_ref().map(lasting);
     presentation.unlisted = post.visibility == Visibility::Unlisted;
     let federated = Federated { mentions: with.recipients.clone(), remote: Some(stored), fetched: Some(began) };
-    let request = build!(NewPost {
+    let request = NewPost {
         created: Some(Hlc::at(with.date)),
         reply_to: with.parent.clone(),
         presentation: Some(Box::new(presentation)),
@@ -98,7 +97,7 @@ pub(super) fn write(
         federated: Some(Box::new(federated)),
         former: Some(alias),
         ..NewPost::new(text)
-    });
+    };
 
     for (part, bytes) in parts {
         plan.set(Some(*key), (Collection::RemotePart, RecordKey::Id(part)), Value::of(&bytes), None);

@@ -5,7 +5,6 @@ use serde::Deserialize;
 use crate::admin::listing::find_account;
 use crate::common::paging::PageParams;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, capability};
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountOrigin, Selection};
 use gaggle_client::v2::{Role, Stored, TimeRange, reads};
@@ -80,13 +79,9 @@ impl Filter {
     }
 
     /// Whether it asks for a state that no account has.
-    pub(super) async fn is_empty(&self, staff: &Staff) -> ApiResult<bool> {
-        if self.has(Status::Disabled, self.disabled) && !staff.operator().supports(capability::NARROW_AUDIENCES).await?
-        {
-            return Ok(true);
-        }
+    pub(super) fn is_empty(&self) -> bool {
         let is_contradictory = self.has(Status::Active, self.active) && self.has(Status::Suspended, self.suspended);
-        Ok(is_contradictory || self.has(Status::Sensitized, self.sensitized))
+        is_contradictory || self.has(Status::Sensitized, self.sensitized)
     }
 
     pub(super) fn selection(&self, staff: &Staff) -> ApiResult<Selection> {
@@ -101,7 +96,7 @@ impl Filter {
         let flags = [(self.remote, AccountOrigin::Remote), (self.local, AccountOrigin::Local)];
         let invite = self.invite_id.as_deref().map(str::parse).transpose();
         Ok(Selection {
-            filter: build!(AccountFilter {
+            filter: AccountFilter {
                 is_suspended: (is_suspended || self.has(Status::Active, self.active)).then_some(is_suspended),
                 is_silenced: self.has(Status::Silenced, self.silenced).then_some(true),
                 is_disabled: self.has(Status::Disabled, self.disabled).then_some(true),
@@ -109,7 +104,7 @@ impl Filter {
                 name: self.username.as_deref().map(|name| shorten(name.trim().trim_start_matches('@'))),
                 display_name: self.display_name.as_deref().map(shorten),
                 ..AccountFilter::default()
-            }),
+            },
             origin: self.origin.or(flags.into_iter().find_map(|(flag, origin)| flag?.then_some(origin))),
             domain: self.by_domain.as_deref().map(domain_pattern),
             invite: invite.map_err(|_| ApiError::invalid("invite_id must be the id of an invite"))?,

@@ -8,13 +8,10 @@ use crate::admin::account_filter::{Filter, applicants};
 use crate::admin::listing::{self, find_account};
 use crate::auth::invites;
 use crate::common::paging::PageParams;
-use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
-use gaggle_base::error::Reason;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::admin_model::{AccountOrigin, AccountView, Listing, Selection};
-use gaggle_client::v2::{ClientError, TimeRange, reads};
-use gaggle_web::compat;
+use gaggle_client::v2::admin_model::{AccountView, Listing, Selection};
+use gaggle_client::v2::{TimeRange, reads};
 use gaggle_web::entities::admin;
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
@@ -42,7 +39,7 @@ async fn list(
     uri: Uri,
     Params((params, filter)): Params<(PageParams, Filter)>,
 ) -> ApiResult {
-    if filter.is_empty(&staff).await? {
+    if filter.is_empty() {
         return Ok(empty_list());
     }
     // Unlike a cursor, an age ends the list, so it adds no link.
@@ -63,20 +60,8 @@ async fn list(
     listing::respond(&staff, &uri, linked, &page, &accounts)
 }
 
-/// Before cluster version 14, the list has only local accounts, and fewer filters.
 async fn read(staff: &Staff, selection: Selection, range: TimeRange) -> ApiResult<Listing<AccountView>> {
-    let operator = staff.operator();
-    if let Some(page) = compat::try_read(&operator, reads::admin::selected(selection.clone(), range)).await? {
-        return Ok(page);
-    }
-    if selection.needs_addresses() || selection.needs_invite() {
-        return Err(ClientError::Refused(Reason::OldCluster.into()).into());
-    }
-    let is_remote = selection.origin == Some(AccountOrigin::Remote) || selection.domain.is_some();
-    if is_remote || (selection.filter.is_silenced.is_some() && !operator.supports(capability::SANCTIONS).await?) {
-        return Ok(Listing { found: Vec::new(), is_full: false });
-    }
-    staff.read(reads::admin::accounts(selection.filter, range)).await
+    Ok(staff.operator().read(reads::admin::selected(selection, range)).await?)
 }
 
 async fn show(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
@@ -100,9 +85,9 @@ async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json
     let mut entities = Vec::new();
     let suspended = views.iter().filter(|view| view.is_suspended && view.profile.remote.is_none());
     let read = reads::standing::locked(suspended.map(|view| view.profile.user).collect());
-    let locked = staff.operator().read(read.or_empty()).await?;
+    let locked = staff.operator().read(read).await?;
     let read = reads::standing::causes(views.iter().map(|view| view.profile.user).collect());
-    let mut causes = staff.operator().read(read.or_empty()).await?.into_iter();
+    let mut causes = staff.operator().read(read).await?.into_iter();
     for view in views {
         let mut entity = admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site);
         entity["locked_out"] = locked.contains(&view.profile.user).into();

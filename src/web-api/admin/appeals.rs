@@ -6,8 +6,6 @@ use serde::Deserialize;
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::strike::{Decision, StrikeView};
 use gaggle_client::v2::{Collection, Operation, RecordKey, TimeRange, Value, operator_id, reads};
@@ -52,12 +50,9 @@ async fn list(
 async fn find(staff: &Staff, id: &str) -> ApiResult<StrikeView> {
     let key = id.parse().map_err(|_| ApiError::not_found())?;
     let filed = reads::records::of_account(operator_id(), Collection::Appeal, RecordKey::Id(key));
-    let (Hlc(at), _) = staff.operator().read(filed.or_empty()).await?.ok_or_else(ApiError::not_found)?;
-    let range = build!(TimeRange {
-        after: Some(Hlc(at.saturating_sub(1))),
-        before: Some(Hlc(at.saturating_add(1))),
-        ..TimeRange::ALL
-    });
+    let (Hlc(at), _) = staff.operator().read(filed).await?.ok_or_else(ApiError::not_found)?;
+    let range =
+        TimeRange { after: Some(Hlc(at.saturating_sub(1))), before: Some(Hlc(at.saturating_add(1))), ..TimeRange::ALL };
     let mut found = staff.read(reads::standing::appeals(None, range)).await?.found.into_iter().map(|(_, view)| view);
     found.find(|view| view.key == key && staff.may_decide_about(view.strike.account)).ok_or_else(ApiError::not_found)
 }
@@ -73,15 +68,14 @@ async fn decide(Moderator(staff): Moderator, Path(id): Path<String>, verdict: Ve
     }
     let account = view.strike.account;
     let decision = Decision { is_approved, base: staff.caller.public_base().to_owned() };
-    let locked = reads::standing::locked(vec![account]).or_empty();
+    let locked = reads::standing::locked(vec![account]);
     if is_approved && view.suspends() && !staff.operator().read(locked).await?.is_empty() {
         return Err(ApiError::unprocessable("This account is locked, so a thief may have appealed. Unlock it first"));
     }
     let mut ops = vec![Operation::set(Collection::AppealDecision, RecordKey::Id(view.key), Value::of(&decision))];
     let lifted = view.strike.sanction(format!("~{account}")).filter(|_| is_approved && view.is_in_force);
-    // The primary ends a cause itself. A removed post has none, and neither has anything in an older cluster.
-    let has_causes = staff.operator().supports(capability::SANCTION_CAUSES).await?;
-    let lifted = lifted.filter(|(collection, _)| *collection == Collection::Remove || !has_causes);
+    // The primary ends a cause itself, but a removed post has none.
+    let lifted = lifted.filter(|(collection, _)| *collection == Collection::Remove);
     ops.extend(lifted.map(|(collection, key)| Operation::set(collection, key, Value::Off)));
     let event = Event::new(if is_approved { "approve_appeal" } else { "reject_appeal" }).account(account);
     staff.act_all(vec![event], ops).await?;

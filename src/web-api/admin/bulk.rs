@@ -55,7 +55,7 @@ async fn select(
 ) -> ApiResult<Vec<(Hlc, UserId)>> {
     range.limit = IDS_AT_ONCE;
     range.from_oldest = false;
-    if filter.is_empty(staff).await? {
+    if filter.is_empty() {
         return Ok(Vec::new());
     }
     if filter.is_pending() {

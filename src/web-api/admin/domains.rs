@@ -285,7 +285,7 @@ struct ImportParams {
 
 /// Adds and changes blocks, and weakens none. It skips unusable rows, the site's own domain, and allowed domains.
 async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> ApiResult {
-    let list = domain_list::parse(params.csv.as_bytes());
+    let list = domain_list::parse(&params.csv);
     let known = rules(&staff).await?;
     if let Some(problem) = list.problem() {
         return Err(ApiError::invalid(problem));

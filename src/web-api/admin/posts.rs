@@ -6,7 +6,6 @@ use serde::Deserialize;
 
 use crate::admin::listing;
 use crate::common::paging::PageParams;
-use gaggle_base::capability;
 use gaggle_base::convert::plain;
 use gaggle_client::v2::admin_model::ModeratedPost;
 use gaggle_client::v2::strike::Strike;
@@ -63,7 +62,7 @@ async fn set(staff: &Staff, id: &str, value: Value, notice: NoticeParams) -> Api
     let event = Event::of_removal(&value, Some(&post));
     let is_news = value == Value::On && !is_removed && post.details.remote().is_none();
     let mut ops = vec![Operation::set_post(Collection::Remove, post.post_id(), value)];
-    if is_news && staff.operator().supports(capability::STANDING).await? {
+    if is_news {
         let mail = (notice.send_email_notification == Some(true)).then(|| staff.caller.public_base());
         let strike = Strike::of_removal(post.post_id(), plain(&notice.text.unwrap_or_default()).trim());
         ops.push(strike.mailed(mail).write(staff.caller.random()?));

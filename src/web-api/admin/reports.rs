@@ -9,12 +9,11 @@ use serde::Deserialize;
 use crate::admin::listing;
 use crate::common::paging::PageParams;
 use crate::reports::ClassificationParams;
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::admin_model::{Category, Classification, Listing, ReportFilter, ReportView, Triage};
+use gaggle_client::v2::reads;
 use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, TimeRange, Value};
-use gaggle_web::compat;
 use gaggle_web::entities::account::Account;
 use gaggle_web::entities::admin::{self, Lookups};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -57,12 +56,12 @@ async fn list(
     // The empty name matches no account.
     let name = |id: Option<String>| id.map(|id| ids::user_ref(&id).unwrap_or_default());
     let is_resolved = filter.resolved == Some(true);
-    let filter = build!(ReportFilter {
+    let filter = ReportFilter {
         is_resolved: (!is_resolved || filter.unresolved != Some(true)).then_some(is_resolved),
         by: name(filter.account_id),
         about: name(filter.target_account_id),
         ..ReportFilter::default()
-    });
+    };
     let range = listing::range(&params);
     let page = read(&staff, filter, range).await?;
     let visible = page.found.iter().filter(|(_, view)| staff.may_decide_about(view.report.account));
@@ -72,7 +71,7 @@ async fn list(
 
 /// One page of reports.
 async fn read(staff: &Staff, filter: ReportFilter, range: TimeRange) -> ApiResult<Listing<ReportView>> {
-    Ok(compat::reports(&staff.caller.client, filter, range, listing::now().wall()).await?)
+    staff.read(reads::admin::reports_at(filter, range, listing::now().wall())).await
 }
 
 async fn entities(staff: &Staff, reports: &[(Hlc, ReportView)]) -> ApiResult<Vec<serde_json::Value>> {
@@ -100,8 +99,7 @@ pub(super) async fn find(staff: &Staff, id: &str) -> ApiResult<(Hlc, ReportView)
     let after = Some(Hlc(id.saturating_sub(1)));
     let before = Some(Hlc(id.saturating_add(1)));
     let mut page =
-        read(staff, ReportFilter::default(), build!(TimeRange { before, after, limit: 1, ..TimeRange::default() }))
-            .await?;
+        read(staff, ReportFilter::default(), TimeRange { before, after, limit: 1, ..TimeRange::default() }).await?;
     page.found.pop().filter(|(_, view)| staff.may_decide_about(view.report.account)).ok_or_else(ApiError::not_found)
 }
 
@@ -127,8 +125,8 @@ pub(super) fn resolution(staff: &Staff, id: Hlc, report: &ReportView) -> Option<
 /// they may oblige staff to do more.
 pub(super) async fn resolve_after_suspension(staff: &Staff, account: UserId) -> ApiResult<()> {
     let about = Some(format!("~{account}"));
-    let filter = build!(ReportFilter { is_resolved: Some(false), about, ..ReportFilter::default() });
-    let mut range = build!(TimeRange { limit: RESOLVED_AT_ONCE, ..TimeRange::default() });
+    let filter = ReportFilter { is_resolved: Some(false), about, ..ReportFilter::default() };
+    let mut range = TimeRange { limit: RESOLVED_AT_ONCE, ..TimeRange::default() };
     loop {
         let page = read(staff, filter.clone(), range).await?;
         let Some((last, _)) = page.found.last() else { return Ok(()) };

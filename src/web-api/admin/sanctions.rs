@@ -7,7 +7,6 @@ use crate::admin::accounts::respond;
 use crate::admin::listing::find_account;
 use crate::admin::reports;
 use crate::common::deletion;
-use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
 use gaggle_client::v2::sanction::Source;
@@ -78,16 +77,13 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
         return Err(ApiError::invalid("Only a suspension can lock an account"));
     }
     let (action, ops) = match params.r#type {
-        Action::None if params.warn == Some(true) => {
-            check_version(&staff).await?;
-            ("warn_account", inform(Measure::Warn).await?)
-        }
+        Action::None if params.warn == Some(true) => ("warn_account", inform(Measure::Warn)?),
         Action::None => ("review_account", Vec::new()),
         Action::Silence => {
-            check_possible(&staff, &profile).await?;
+            staff.check_outranks(&profile)?;
             (
                 "silence_account",
-                [vec![set(Collection::Silence, &profile, Value::On)], inform(Measure::Silence).await?].concat(),
+                [vec![set(Collection::Silence, &profile, Value::On)], inform(Measure::Silence)?].concat(),
             )
         }
         Action::Suspend => {
@@ -97,7 +93,7 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
             let strike = Strike::new(profile.user, Measure::Suspend, shown).mailed(mail);
             suspension(&staff, &account, strike, params.lock).await?
         }
-        Action::Disable => ("disable_account", vec![disabling(&staff, &profile).await?]),
+        Action::Disable => ("disable_account", vec![disabling(&staff, &profile)?]),
         Action::Sensitive => {
             return Err(ApiError::unsupported("this type of action. Use none, disable, silence or suspend"));
         }
@@ -105,10 +101,7 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     let detail = Vec::from_iter([note, reason].into_iter().filter(|text| !text.is_empty())).join(" / ");
     let event = Event::new(action).account(profile.user).detail(&detail);
     let mut resolution = report.and_then(|(id, report)| reports::resolution(&staff, id, &report));
-    // An older primary takes the steps one by one, and could log a resolution that it then rejects.
-    if let Some((resolved, triage)) = resolution.clone()
-        && staff.operator().supports(capability::SANCTIONS).await?
-    {
+    if let Some((resolved, triage)) = resolution.clone() {
         match staff.act_all(vec![event.clone(), resolved], [&ops[..], &[triage]].concat()).await {
             Ok(true) => resolution = None,
             Err(error) if !error.is_out_of_space() => return Err(error),
@@ -135,14 +128,7 @@ async fn suspension(
     lock: Option<bool>,
 ) -> ApiResult<(&'static str, Vec<Operation>)> {
     let operator = staff.operator();
-    // An older cluster would take the steps one by one, and suspend the account before it rejects the lock.
-    if lock.is_some_and(|lock| lock || *is_suspended) {
-        operator.require(capability::SUSPENSION_LOCKS).await?;
-    }
-    let was_locked = match operator.supports(capability::SUSPENSION_LOCKS).await? {
-        true => !operator.read(reads::standing::locked(vec![profile.user])).await?.is_empty(),
-        false => *is_suspended,
-    };
+    let was_locked = !operator.read(reads::standing::locked(vec![profile.user])).await?.is_empty();
     let set_lock = |value| Some(set(Collection::SuspensionLock, profile, value));
     let (change, lock, strike) = match (lock, was_locked) {
         // The e-mail would invite the user to log in, and its address may be a thief's.
@@ -166,7 +152,7 @@ async fn suspension(
     let cause = (change != Some("unlock_account")).then(|| set(Collection::Suspend, profile, Value::On));
     let mut ops = Vec::from_iter(cause.into_iter().chain(lock));
     if let Some(strike) = strike {
-        ops.extend(notice(staff, profile, strike).await?);
+        ops.extend(notice(staff, profile, strike)?);
     }
     Ok((change.filter(|_| *is_suspended).unwrap_or("suspend_account"), ops))
 }
@@ -181,20 +167,18 @@ async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<(
 }
 
 /// The write that bars a login. The user gets no notice, because they could not read one.
-async fn disabling(staff: &Staff, profile: &Profile) -> ApiResult<Operation> {
+fn disabling(staff: &Staff, profile: &Profile) -> ApiResult<Operation> {
     if profile.remote.is_some() {
         return Err(ApiError::invalid("An account of another server does not log in here. Silence or suspend it"));
     }
     staff.check_outranks(profile)?;
-    staff.operator().require(capability::NARROW_AUDIENCES).await?;
     Ok(set(Collection::Disabled, profile, Value::On))
 }
 
 async fn enable(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let profile = &find_account(&staff, &id).await?.profile;
     // Another host may know that the login is disabled.
-    let may_be_disabled =
-        staff.check_outranks(profile).is_ok() && staff.operator().supports(capability::NARROW_AUDIENCES).await?;
+    let may_be_disabled = staff.check_outranks(profile).is_ok();
     if profile.disabled.is_some() || may_be_disabled {
         let event = Event::new("enable_account").account(profile.user);
         staff.act(event, set(Collection::Disabled, profile, Value::Off)).await?;
@@ -204,12 +188,9 @@ async fn enable(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResul
 
 async fn unsilence(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let profile = &find_account(&staff, &id).await?.profile;
-    // An older cluster has no silences.
-    if profile.silenced.is_some() || staff.operator().supports(capability::SANCTIONS).await? {
-        let event = Event::new("unsilence_account").account(profile.user);
-        staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
-        staff.caller.gateway.forget(&profile.name);
-    }
+    let event = Event::new("unsilence_account").account(profile.user);
+    staff.act(event, set(Collection::Silence, profile, Value::Off)).await?;
+    staff.caller.gateway.forget(&profile.name);
     respond(&staff, &find_account(&staff, &id).await?).await
 }
 
@@ -228,33 +209,21 @@ async fn delete_account(Admin(staff): Admin, Path(id): Path<String>) -> ApiResul
     let account = find_account(&staff, &id).await?;
     let operator = staff.operator();
     let user = account.profile.user;
-    check_possible(&staff, &account.profile).await?;
+    staff.check_outranks(&account.profile)?;
     let ops = deletion::order(&operator, user);
     staff.act_all(vec![Event::new("delete_account").account(user)], ops).await?;
     operator.as_account(user).finish_deletion().await?;
     respond(&staff, &account).await
 }
 
-/// Rejects an action against an equal or higher role, or before cluster version 10.
-async fn check_possible(staff: &Staff, profile: &Profile) -> ApiResult<()> {
-    staff.check_outranks(profile)?;
-    check_version(staff).await
-}
-
-/// Rejects an action before cluster version 10. A client sends an older primary the steps one by one, so the action
-/// would be logged before it fails.
-async fn check_version(staff: &Staff) -> ApiResult<()> {
-    Ok(staff.operator().require(capability::SANCTIONS).await?)
-}
-
 fn set(collection: Collection, profile: &Profile, value: Value) -> Operation {
     Operation::set_account(collection, format!("~{}", profile.user), value)
 }
 
-/// The writes that inform a local user. A cluster before version 14 has only warnings, and none for a suspension.
-async fn notice(staff: &Staff, profile: &Profile, strike: Strike) -> ApiResult<Vec<Operation>> {
+/// The writes that inform a local user. For a remote account, they only record a warning or a silence.
+fn notice(staff: &Staff, profile: &Profile, strike: Strike) -> ApiResult<Vec<Operation>> {
     let seed = staff.caller.random()?;
-    if profile.remote.is_none() && staff.operator().supports(capability::STANDING).await? {
+    if profile.remote.is_none() {
         return Ok(vec![strike.write(seed)]);
     }
     let sanction = match strike.measure {

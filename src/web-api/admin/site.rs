@@ -150,10 +150,6 @@ async fn update(Admin(staff): Admin, Params(params): Params<BTreeMap<String, Ver
             }
         }
     }
-    if !documents.is_empty() && !staff.caller.gateway.post_limit().await.has_long_texts() {
-        let max = limits::SITE_TEXT_BYTES_MAX;
-        return Err(ApiError::invalid(format!("A text can have at most {max} bytes until all hosts are upgraded")));
-    }
     // A long document can fill a request.
     for (event, op) in documents {
         staff.act(event, op).await?;

@@ -121,8 +121,9 @@ impl InGateway {
 
 fn upload_error(error: ApiError) -> UploadError {
     let message = error.message().to_owned();
+    let reason = error.reason();
     match error.into_response().status().as_u16() {
-        413 | 422 => UploadError::unprocessable(message),
+        413 | 422 => UploadError::unprocessable(reason, message),
         429 | 503 => UploadError::Later(message),
         _ => UploadError::Fatal(message),
     }

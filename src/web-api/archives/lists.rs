@@ -79,7 +79,7 @@ async fn accounts(caller: &Caller, collection: Collection) -> ApiResult<Vec<(Pro
     let mut all = Vec::new();
     let mut before = None;
     loop {
-        let query = Query::new_related(Related::Of(None, collection), before, u32::MAX);
+        let query = Query::Related { accounts: Related::Of(None, collection), before, limit: u32::MAX };
         let page = caller.client.profiles(query).await?;
         let Some(last) = page.last() else { return Ok(all) };
         before = Some(last.user);

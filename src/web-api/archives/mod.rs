@@ -10,7 +10,6 @@ use axum::extract::Path;
 use axum::http::header;
 use axum::response::IntoResponse;
 
-use gaggle_base::capability;
 use gaggle_client::v2::reads;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -28,12 +27,11 @@ pub(super) fn routes() -> ApiRoutes {
 async fn download(Member { caller, .. }: Member, Path(file): Path<String>) -> ApiResult {
     let mut caller = caller.detached();
     let permit = caller.gateway.upload_slots.archive(caller.me()?.user)?;
+    // This fails if the account was locked since its token was cached. Later, an error could only break the download off.
+    caller.client.read(reads::standing::strikes()).await?;
     // The user's records are complete, whoever is suspended or at a blocked server.
-    if caller.client.supports(capability::STANDING).await? {
-        // This fails if the account was locked since its token was cached. Later, an error could only break the download off.
-        caller.client.read(reads::standing::strikes()).await?;
-        caller.client = caller.client.for_own_data();
-    }
+    caller.client = caller.client.for_own_data();
+
     let (content_type, body): (_, Body) = match lists::FILES.iter().find(|(name, _)| *name == file) {
         Some((_, kind)) => ("text/csv; charset=utf-8", lists::csv(&caller, *kind).await?.into()),
         None if file == "archive.zip" => ("application/zip", outbox::archive(caller, permit)),

@@ -228,13 +228,13 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
     let can_quote = match post.details.quote_policy.unwrap_or_default() {
         QuotePolicy::Public if !visibility.is_restricted() => everybody.clone(),
         QuotePolicy::Followers if !visibility.is_restricted() => followers.clone(),
-        QuotePolicy::Public | QuotePolicy::Followers | QuotePolicy::Nobody | _ => json!(actor),
+        QuotePolicy::Public | QuotePolicy::Followers | QuotePolicy::Nobody => json!(actor),
     };
     let (to, cc): (Vec<Value>, Vec<Value>) = match visibility {
         Visibility::Public => (vec![everybody], [followers].into_iter().chain(mentioned).collect()),
         Visibility::Unlisted => (vec![followers], [everybody].into_iter().chain(mentioned).collect()),
         Visibility::Private => (vec![followers], mentioned.collect()),
-        Visibility::Direct | _ => (mentioned.collect(), Vec::new()),
+        Visibility::Direct => (mentioned.collect(), Vec::new()),
     };
     let tag = |kind: &str, sign: char, name: &Value, url: &Value| json!({"type": kind, "href": url, "name": format!("{sign}{}", name.as_str().unwrap_or_default())});
     let mentions = items(&entity["mentions"]).map(|one| tag("Mention", '@', &one["acct"], &one["url"]));

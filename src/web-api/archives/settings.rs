@@ -47,7 +47,7 @@ async fn related(client: &Client, list: Related) -> ApiResult<Vec<String>> {
     let mut all = Vec::new();
     let mut before = None;
     loop {
-        let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
+        let page = client.profiles(Query::Related { accounts: list.clone(), before, limit: u32::MAX }).await?;
         let Some(last) = page.last() else { return Ok(all) };
         before = Some(last.user);
         all.extend(page.iter().map(|account| handle(&account.name)));

@@ -8,7 +8,6 @@ use serde_json::{Value as Json, json};
 
 use crate::auth::access::session_token;
 use crate::common::users;
-use gaggle_base::build;
 use gaggle_base::convert::plain;
 use gaggle_base::limits::{INVITE_DAYS_MAX, INVITE_USES_MAX};
 use gaggle_base::time::Hlc;
@@ -140,13 +139,8 @@ async fn set_approval(Admin(staff): Admin, Params(ApprovalParams { required }): 
 pub(crate) async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json {
     let SignUp { name, reason, email, .. } = &sign_up.value;
     let date = Some(caller.client.recent_date(sign_up.written).await);
-    let profile = build!(Profile {
-        user: sign_up.key,
-        date,
-        name: name.to_string(),
-        since: sign_up.written,
-        ..Profile::default()
-    });
+    let profile =
+        Profile { user: sign_up.key, date, name: name.to_string(), since: sign_up.written, ..Profile::default() };
     let mut entity = admin::account(&profile, false, &caller.base, &*caller.gateway.site().await);
     entity["approved"] = false.into();
     entity["email"] = email.clone().unwrap_or_default().into();

@@ -74,7 +74,7 @@ impl AttachmentParams {
         if ids.len() > max {
             return Err(ApiError::invalid(format!("A post can have at most {max} attachments")));
         }
-        let unknown = |_| ApiError::invalid(Reason::UnknownUpload.text());
+        let unknown = |_| ApiError::invalid(Reason::UnknownUpload.text()).with_reason(Reason::UnknownUpload.name());
         ids.into_iter().map(|id| self.details(id)?.choice(id.parse().map_err(unknown)?)).collect()
     }
 

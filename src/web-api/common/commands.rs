@@ -20,7 +20,7 @@ pub(crate) fn post_ref(id: &str) -> ApiResult<PostRef> {
 
 /// Which posts a command may return. Otherwise a token that may only write could read direct messages.
 pub(crate) fn read_scope(caller: &Caller) -> Scope {
-    if caller.check_scope(READ_SCOPE).is_ok() { Scope::All } else { Scope::Unrestricted }
+    if caller.check_scope(READ_SCOPE).is_ok() { Scope::All } else { Scope::Public }
 }
 
 /// Sends a command with a new id.
@@ -36,7 +36,7 @@ pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: Acti
             Err(ClientError::Refused(error)) => error,
             result => return Ok(result?.1),
         };
-        let mut may_arrive = error.reason() == Some(Reason::UnknownUpload);
+        let mut may_arrive = error.reason == Some(Reason::UnknownUpload);
         if error.code == ErrorCode::UnknownPost {
             for post in action.posts_mut() {
                 may_arrive |= is_recent(&caller.client, post).await;
@@ -48,9 +48,9 @@ pub(crate) async fn perform_as(caller: &Caller, id: &RequestId, mut action: Acti
         tokio::time::sleep(pause).await;
         pause *= 2;
     };
-    Err(match (error.code, error.reason()) {
+    Err(match (error.code, error.reason) {
         (_, Some(Reason::RestrictedPost)) => ApiError::outside_scopes(READ_SCOPE),
-        (ErrorCode::BadRequest, Some(_)) => ApiError::invalid(error),
+        (ErrorCode::BadRequest, Some(reason)) => ApiError::invalid(error).with_reason(reason.name()),
         (ErrorCode::IdReused, _) => ApiError::unprocessable(
             "This Idempotency-Key was already used for a different post. Use a new key for each post",
         ),

@@ -7,7 +7,6 @@ use axum::http::{HeaderValue, Uri, header};
 use axum::response::Response;
 use serde::Deserialize;
 
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, micros};
@@ -126,7 +125,7 @@ impl Page {
     pub(crate) fn range(&self) -> TimeRange {
         let until = self.until.filter(|until| Some(*until) != self.max);
         let before = until.map(|until| Hlc(until.0.saturating_add(1))).or(self.max);
-        build!(TimeRange {
+        TimeRange {
             before,
             after: self.min.or(self.since),
             from_oldest: self.is_upwards(),
@@ -134,7 +133,7 @@ impl Page {
             before_account: self.before_account.filter(|_| until.is_none()),
             after_account: self.after_account,
             ..TimeRange::default()
-        })
+        }
     }
 
     /// The links of the items that [`Self::range`] selected. The last page has no `next`.

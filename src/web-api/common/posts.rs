@@ -6,7 +6,6 @@ use std::time::Duration;
 use axum::http::Uri;
 
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
-use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
@@ -199,7 +198,6 @@ async fn next_batch(
     let mut end = u64::MAX;
     // The link to newer posts has the cursor of the newest, which a further query of a poll may find.
     let floor = (page.before().is_some() || part == PageOf::Newest { before: None }).then(|| page.floor());
-    let floor = if caller.client.supports(capability::SHORTCUTS).await? { floor } else { None };
     for list in lists {
         let batch = caller.client.page_above(floor, list.clone(), part, count).await?;
         // Beyond the end of this batch, the merge would miss posts of this list.

@@ -2,21 +2,20 @@
 
 use axum::http::Uri;
 
-use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
+use crate::common::paging::{Page, PageParams, PageSize, with_links};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::personal::AccountOptions;
-use gaggle_client::v2::{Collection, Profile, Query, Related, Relationship, reads};
+use gaggle_client::v2::{Collection, Profile, Related, Relationship, reads};
 use gaggle_federation::discovery::Handle;
-use gaggle_web::compat;
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::dates::expiry;
 use gaggle_web::entities::relationship::relationship;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::backfill;
 use gaggle_web::ids;
-use gaggle_web::response::{empty_list, json};
+use gaggle_web::response::json;
 use gaggle_web::server::caller::Caller;
 
 /// The reference to the user with this account id. A malformed id is a 404.
@@ -87,14 +86,14 @@ pub(crate) async fn accounts_response(caller: &Caller, profiles: &[Profile]) -> 
     json(&profiles.iter().map(|profile| account(profile, &caller.base, &site)).collect::<Vec<_>>())
 }
 
-/// One page of related users, the newest relation first. `None` before cluster version 6.
+/// One page of related users, the newest relation first.
 pub(crate) async fn related(
     caller: &Caller,
     accounts: &Related,
     page: &Page,
     last: Option<String>,
-) -> ApiResult<Option<Vec<(Hlc, Profile)>>> {
-    Ok(compat::try_read(&caller.client, reads::accounts::related(accounts.clone(), page.range(), last)).await?)
+) -> ApiResult<Vec<(Hlc, Profile)>> {
+    Ok(caller.client.read(reads::accounts::related(accounts.clone(), page.range(), last)).await?)
 }
 
 /// Responds with one page of the users who are related to a user or a post.
@@ -108,11 +107,9 @@ pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PagePa
     // One more shows whether the page ends among accounts with the same timestamp.
     let mut longer = page;
     longer.limit += 1;
-    let Some(mut found) = related(caller, &accounts, &longer, last).await? else {
-        return by_account_id(caller, uri, params, accounts).await;
-    };
+    let mut found = related(caller, &accounts, &longer, last).await?;
     if let Some(longer) = longer.wait_for_late_items(&caller.client, found.first().map(|(at, _)| *at)).await {
-        found = related(caller, &accounts, &longer, None).await?.unwrap_or(found);
+        found = related(caller, &accounts, &longer, None).await?;
     }
     let beyond =
         (found.len() > to_usize(page.limit)).then(|| found.remove(if page.is_upwards() { 0 } else { found.len() - 1 }));
@@ -147,22 +144,4 @@ async fn muted_response(caller: &Caller, profiles: &[Profile]) -> ApiResult {
         entity
     };
     json(&profiles.iter().enumerate().map(entity).collect::<Vec<_>>())
-}
-
-/// [`related_response`] before cluster version 6. The list is ordered by account id, and can only be read downwards.
-async fn by_account_id(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
-    if params.since_id.0.or(params.min_id.0).is_some() {
-        return Ok(empty_list());
-    }
-    let limit = params.limit(PageSize::ACCOUNTS);
-    let before = params.max_id.0.and_then(|id| ids::first_user(&id.to_string()));
-    let found = caller.client.profiles(Query::new_related(accounts, before, limit)).await?;
-    let id = |profile: &Profile| ids::of_user(profile.user);
-    // The `prev` link is always empty, but some libraries fail on a page without links.
-    let links = Links {
-        arrived: None,
-        newest: found.first().map(id),
-        oldest: found.last().filter(|_| found.len() >= to_usize(limit)).map(id),
-    };
-    Ok(with_links(accounts_response(caller, &found).await?, caller, uri, links))
 }

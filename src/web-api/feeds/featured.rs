@@ -128,7 +128,7 @@ async fn suggestions(User(caller): User) -> ApiResult {
 async fn accounts_page(caller: &Caller, uri: &Uri, params: &PageParams, owner: Option<String>) -> ApiResult {
     let page = params.page(PageSize::ACCOUNTS);
     let featured = Related::Of(owner, Collection::FeaturedAccount);
-    let found = related(caller, &featured, &page, None).await?.unwrap_or_default();
+    let found = related(caller, &featured, &page, None).await?;
     let links = page.links(&found);
     let profiles: Vec<_> = found.into_iter().map(|(_, profile)| profile).collect();
     Ok(with_links(accounts_response(caller, &profiles).await?, caller, uri, links))

@@ -12,8 +12,7 @@ use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Timeline, reads};
-use gaggle_web::compat;
-use gaggle_web::entities::account::{Preferences, account};
+use gaggle_web::entities::account::account;
 use gaggle_web::entities::status::{names, statuses};
 use gaggle_web::entities::tag::{self, tag};
 use gaggle_web::error::ApiResult;
@@ -144,10 +143,7 @@ async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offs
     let offset = u32::try_from(window.skip).unwrap_or(u32::MAX);
     let limit = page.limit(PageSize::ACCOUNTS);
     let read = reads::accounts::directory(order.unwrap_or_default(), offset, limit);
-    let found = match compat::try_read(&caller.client, read).await? {
-        Some(found) => found,
-        None => scan_users(&caller, "", None, window, |profile| Preferences::of(profile).discoverable).await?,
-    };
+    let found = caller.client.read(read).await?;
     accounts_response(&caller, &found).await
 }
 

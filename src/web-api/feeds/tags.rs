@@ -3,11 +3,10 @@
 use axum::extract::Path;
 use axum::http::Uri;
 
-use crate::common::paging::{Links, PageParams, PageSize, with_links};
+use crate::common::paging::{PageParams, PageSize, with_links};
 use crate::feeds::featured;
 use gaggle_base::id::Hashtag;
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, reads};
-use gaggle_web::compat;
 use gaggle_web::entities::tag::{is_same, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
@@ -25,13 +24,13 @@ pub(crate) fn routes() -> ApiRoutes {
         .post("/api/v1/tags/{name}/unfollow", Scope("write:follows"), |user, name| follow(user, name, Value::Off))
 }
 
-/// The followed hashtags, the newest follow first. Before cluster version 6, all are on one page, in order of their names.
+/// The followed hashtags, the newest follow first.
 async fn followed(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {
     let page = params.page(PageSize::TAGS);
-    let (links, followed) = match compat::try_read(&caller.client, reads::tags::followed(page.range())).await? {
-        Some(found) => (page.links(&found), found.into_iter().map(|(_, name)| name).collect()),
-        None => (Links::default(), caller.client.followed_tags().await?),
-    };
+    let found = caller.client.read(reads::tags::followed(page.range())).await?;
+    let links = page.links(&found);
+    let followed = Vec::from_iter(found.into_iter().map(|(_, name)| name));
+
     let tags: Vec<_> = followed.iter().map(|name| tag(name, &caller.base, &followed)).collect();
     Ok(with_links(json(&tags)?, &caller, &uri, links))
 }

@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_unlisted, statuses_response, timeline_response};
-use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_client::v2::{Activity, LinkPreview, PostView, Timeline, Trend, reads};
 use gaggle_web::entities::{dates, preview, tag};
@@ -70,7 +69,7 @@ async fn tags(caller: Caller, Params(params): Params<(Offset, PageParams)>) -> A
 
 /// The entity of a trending link.
 pub(crate) fn link_card(trend: &Trend, base: &str) -> Value {
-    let bare = || build!(LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() });
+    let bare = || LinkPreview { url: trend.name.clone(), title: trend.name.clone(), ..LinkPreview::default() };
     let mut card = preview::card(&trend.preview.clone().unwrap_or_else(bare), base);
     // The official iOS app drops the whole list if one of these is null, and Ice Cubes if `image` is not a URL.
     for (key, default) in [("image", format!("{base}/header.png")), ("blurhash", String::new())] {

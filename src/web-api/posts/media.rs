@@ -8,7 +8,6 @@ use axum::response::IntoResponse;
 use futures_util::future::OptionFuture;
 
 use crate::common::attachments::Details;
-use gaggle_base::build;
 use gaggle_client::v2::{Attachment, MediaFiles, Processing};
 use gaggle_media::Purpose;
 use gaggle_web::entities::attachment::attachment;
@@ -59,7 +58,7 @@ impl NewUpload {
         let names = [("file", Purpose::Attachment), ("thumbnail", Purpose::Thumbnail)];
         let (details, [file, thumbnail]) = form::read::<Details, 2>(caller, request, names).await?;
         let file = file.ok_or_else(|| ApiError::invalid("file is missing. Send it as multipart/form-data"))?;
-        let mut draft = Attachment::new(MediaFiles::from_parts(uploads::id_for(caller)?, None, None));
+        let mut draft = Attachment::new(MediaFiles { id: uploads::id_for(caller)?, original: None, preview: None });
         details.apply(&mut draft)?;
         if file.is_picture() && thumbnail.is_some() {
             return Err(no_thumbnail());
@@ -90,7 +89,7 @@ fn no_thumbnail() -> ApiError {
 }
 
 fn with_details(upload: Attachment, from: Attachment) -> Attachment {
-    build!(Attachment { description: from.description, focus: from.focus, ..upload })
+    Attachment { description: from.description, focus: from.focus, ..upload }
 }
 
 async fn set_thumbnail(caller: &Caller, upload: &mut Attachment, thumbnail: Clean) -> ApiResult<()> {
@@ -153,7 +152,7 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
         };
         let outcome = stored.unwrap_or_else(|error| {
             let failure = Some(error.message().chars().take(300).collect());
-            build!(Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft })
+            Attachment { processing: Some(Processing { deadline: 0, failure }), ..draft }
         });
         record_state(&owner, &outcome).await;
         tokio::time::sleep(RECHECK).await;
@@ -164,7 +163,7 @@ async fn create_in_background(User(caller): User, request: Request) -> ApiResult
 
 fn with_lease(caller: &Caller, draft: &Attachment) -> Attachment {
     let processing = Processing { deadline: caller.client.time_in(LEASE).0, failure: None };
-    build!(Attachment { processing: Some(processing), ..draft.clone() })
+    Attachment { processing: Some(processing), ..draft.clone() }
 }
 
 /// Replaces the record of an upload that is still being processed. It keeps details that have changed meanwhile.

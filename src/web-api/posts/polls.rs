@@ -5,7 +5,6 @@ use serde::Deserialize;
 
 use crate::common::commands::{perform, post_ref, read_scope, returned_post};
 use crate::common::posts::find;
-use gaggle_base::build;
 use gaggle_client::v2::{Action, Poll, PostView};
 use gaggle_web::entities::account::named;
 use gaggle_web::entities::{dates, poll};
@@ -48,7 +47,7 @@ impl PollParams {
     pub(crate) fn for_new(&self) -> ApiResult<Option<Box<Poll>>> {
         let Some(poll) = self.requested() else { return Ok(None) };
         let seconds = self.seconds().ok_or_else(missing_duration)?;
-        Ok(Some(Box::new(build!(Poll { seconds, ..poll }))))
+        Ok(Some(Box::new(Poll { seconds, ..poll })))
     }
 
     /// What an edit does to the poll of a post; `None` keeps it. As in Mastodon, an edit without options removes it, and
@@ -73,7 +72,7 @@ impl PollParams {
         let Fields { options, multiple, hide_totals, .. } = &self.poll;
         let multiple = multiple.unwrap_or(false);
         let hide_totals = hide_totals.unwrap_or(false);
-        Some(build!(Poll { multiple, hide_totals, ..Poll::new(options, 0) })).filter(|poll| !poll.options.is_empty())
+        Some(Poll { multiple, hide_totals, ..Poll::new(options, 0) }).filter(|poll| !poll.options.is_empty())
     }
 
     fn seconds(&self) -> Option<u32> {

@@ -16,10 +16,11 @@ use crate::common::posts::{find, lookup, status_response, statuses_response};
 use crate::posts::polls::PollParams;
 use crate::posts::quotes::QuoteParams;
 use crate::posts::scheduled::{self, ScheduleParams};
-use gaggle_base::build;
 use gaggle_base::convert::folded_handle;
+use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PostText, RequestId};
-use gaggle_base::{capability, convert, limits};
+use gaggle_base::{convert, limits};
+use gaggle_client::ClientError;
 use gaggle_client::text::{Format, Syntax, TextLimit, Written, remote_mentions};
 use gaggle_client::v2::Defaults;
 use gaggle_client::v2::{
@@ -27,7 +28,6 @@ use gaggle_client::v2::{
     Revision, Timeline, Value, Visibility,
 };
 use gaggle_client::{PageOf, PostId, Presentation};
-use gaggle_web::compat;
 use gaggle_web::entities::account::{Preferences, default_visibility};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -182,7 +182,7 @@ impl StatusParams {
     /// The site's limit. A short text needs no lookup of the cluster's version.
     async fn limit(&self, caller: &Caller) -> TextLimit {
         let bytes: usize = self.status.iter().chain(&self.spoiler_text).map(String::len).sum();
-        if bytes < limits::POST_CHARS_MAX / 4 { TextLimit::default() } else { caller.gateway.post_limit().await }
+        if bytes < limits::POST_CHARS_MAX / 4 { TextLimit::default() } else { caller.gateway.post_limit() }
     }
 
     /// The validated text and content warning.
@@ -275,11 +275,8 @@ async fn create(
     let media = media.choices(caller.gateway.attachments_max())?;
     let parent = params.in_reply_to_id.as_deref().map(post_ref).transpose()?;
     let quoted = quote.quoted()?;
-    let is_markdown = formats::flag(&caller, params.content_type.as_deref()).await?;
+    let is_markdown = formats::flag(params.content_type.as_deref());
     let members_only = params.is_for_members().then_some(true);
-    if members_only.is_some() {
-        caller.client.require(capability::NARROW_AUDIENCES).await?;
-    }
 
     // Where a text has mentions depends on its format, which may be the user's default.
     let has_handles = params.status.as_ref().is_some_and(|text| !remote_mentions(text).is_empty());
@@ -301,7 +298,7 @@ async fn create(
             return Ok(rejection);
         }
     }
-    let mut post = build!(NewPost {
+    let post = NewPost {
         app: apps::for_post(&caller.gateway, caller.token.as_ref().filter(|_| later.is_none()).and_then(Token::app))
             .await,
         local_only: params.is_local_only().then_some(true),
@@ -312,18 +309,9 @@ async fn create(
         is_markdown,
         members_only,
         ..NewPost::new(text)
-    });
-    // The profile is missing only in a cluster whose primaries apply the preferences.
+    };
     let defaults = Defaults { sensitive: params.sensitive.is_none() };
-    let is_planned = caller.me().is_err() || caller.client.supports(capability::ONE_CALL).await?;
-    if !is_planned {
-        let preferences = Preferences::of(caller.me()?);
-        preferences.apply(defaults, &mut post);
-        if post.visibility.is_none() && parent.is_none() && caller.me()?.default_visibility.is_none() {
-            post.visibility = Some(preferences.visibility()).filter(|chosen| *chosen != Visibility::Public);
-        }
-    }
-    let draft = Draft { post, parent, quote: quoted, media, defaults: is_planned.then_some(defaults) };
+    let draft = Draft { post, parent, quote: quoted, media, defaults: Some(defaults) };
     if let Some(at) = later {
         perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
         return scheduled::created_by(&caller, &request).await;
@@ -352,7 +340,7 @@ async fn edit(
     let visibility = params.edited_visibility(&shown)?;
     // As in Mastodon, an edit without `media_ids` removes the attachments: a form cannot send an empty list.
     let media = media.choices(caller.gateway.attachments_max().max(shown.attachments().len()))?;
-    let is_markdown = formats::flag(&caller, params.content_type.as_deref()).await?;
+    let is_markdown = formats::flag(params.content_type.as_deref());
     let format = Format::of(is_markdown.or(Some(shown.is_markdown())));
     let limit = params.limit(&caller).await.for_edit_of(shown.source(), shown.warning().unwrap_or_default());
     let (text, warning) = params.text(&caller, format, limit, media.len())?;
@@ -363,8 +351,8 @@ async fn edit(
     let poll = poll.for_edit(&shown)?;
     let leaves_site = shown.details.audience().extent == Extent::Everywhere;
     let text = if leaves_site { find_mentioned(&caller, text, format, Visibility::Public).await? } else { text };
-    let change = build!(Change { text: Some(text), is_markdown, presentation, poll, ..Change::default() });
-    let revision = Revision::from_parts(post, change);
+    let change = Change { text: Some(text), is_markdown, presentation, poll, ..Change::default() };
+    let revision = Revision { post, change };
     let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
@@ -424,10 +412,15 @@ async fn destroy(User(caller): User, Path(id): Path<String>, Params(params): Par
 async fn delete_post(caller: &Caller, post: &mut PostView, params: &DeleteParams) -> ApiResult<()> {
     if params.delete_media != Some(true) && !post.attachments().is_empty() {
         let redraft = Operation::redraft(post.post_id(), uploads::id_for(caller)?);
-        // If the cluster cannot keep them, that is an error only if the app asked for it.
-        let are_kept = match params.delete_media {
-            None => compat::try_redraft(&caller.client, redraft).await?,
-            Some(_) => caller.client.write_all(vec![redraft]).await.map(|()| true)?,
+        // If the attachments cannot be kept, that is an error only if the app asked for it.
+        let are_kept = match caller.client.write_all(vec![redraft]).await {
+            Ok(()) => true,
+            Err(ClientError::Refused(error))
+                if error.code == ErrorCode::BadRequest && params.delete_media.is_none() =>
+            {
+                false
+            }
+            Err(error) => return Err(error.into()),
         };
         if are_kept {
             for attachment in post.details.attachments.iter_mut().flatten() {

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::extract::Path;
 
 use crate::common::posts::find;
-use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_client::v2::{Client, PostRef, PostView, Timeline};
 use gaggle_client::{ClientError, PageOf, PostId};
@@ -26,9 +25,7 @@ pub(crate) fn routes() -> ApiRoutes {
 /// A status, and at least the posts above and below it.
 async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)> {
     let read = |of| client.page(of, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX);
-    if let Some(PostRef::Timestamp(at)) = ids::post(id)
-        && client.supports(capability::SHORTCUTS).await?
-    {
+    if let Some(PostRef::Timestamp(at)) = ids::post(id) {
         let posts = match read(Timeline::Context(at)).await {
             Err(ClientError::Refused(_)) => Vec::new(),
             result => result?,
@@ -37,7 +34,7 @@ async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)>
             return Ok((post.clone(), posts));
         }
     }
-    // The cluster is older, the post is still on its way to this host, or the id is that of a boost or a retry.
+    // The post is still on its way to this host, or the id is that of a boost or a retry.
     let post = find(client, id).await?;
     let posts = read(Timeline::Thread(post.post_id())).await?;
     Ok((post, posts))

@@ -30,7 +30,7 @@ pub(crate) fn routes() -> ApiRoutes {
 
 /// The announcements, bypassing the cache: the user may have reacted through another gateway just now.
 async fn all(caller: &Caller) -> ApiResult<Vec<Announcement>> {
-    let of_site = caller.gateway.client().read(reads::admin::site().or_empty()).await?.announcements;
+    let of_site = caller.gateway.client().read(reads::admin::site()).await?.announcements;
     Ok(of_site.into_iter().chain(new_name(caller.me()?)).collect())
 }
 

@@ -62,33 +62,30 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
     let remote = if federation.is_some() { local } else { "disabled" };
     let push_key = visitor.gateway.push_key().await;
     let files = visitor.gateway.files.config();
-    let post_limit = visitor.gateway.post_limit().await;
-    let is_wide = visitor.gateway.may_support(gaggle_base::capability::WIDE_LIMITS).await;
-    let widened = |earlier: usize, wide: usize| if is_wide { wide } else { earlier };
-    let formats = Format::ALL.into_iter().filter(|format| is_wide || *format == Format::Plain);
+    let post_limit = visitor.gateway.post_limit();
     json!({
         "urls": {"streaming": stream_url(base), "status": null, "about": about, "privacy_policy": about, "terms_of_service": terms},
         "vapid": {"public_key": push_key},
         "accounts": {
-            "max_display_name_length": widened(limits::DISPLAY_NAME_CHARS_MAX, limits::WIDE_DISPLAY_NAME_CHARS_MAX),
-            "max_note_length": widened(limits::ABOUT_CHARS_MAX, limits::WIDE_ABOUT_CHARS_MAX),
-            "max_avatar_description_length": post_limit.description_chars(),
-            "max_header_description_length": post_limit.description_chars(),
+            "max_display_name_length": limits::WIDE_DISPLAY_NAME_CHARS_MAX,
+            "max_note_length": limits::WIDE_ABOUT_CHARS_MAX,
+            "max_avatar_description_length": limits::DESCRIPTION_CHARS_MAX,
+            "max_header_description_length": limits::DESCRIPTION_CHARS_MAX,
             "max_featured_tags": gaggle_base::limits::FEATURED_TAGS_MAX,
             "max_pinned_statuses": limits::PINNED_MAX,
             "max_profile_fields": FIELDS_MAX,
-            "profile_field_name_limit": post_limit.field_chars(),
-            "profile_field_value_limit": post_limit.field_chars(),
+            "profile_field_name_limit": limits::FIELD_CHARS_MAX,
+            "profile_field_value_limit": limits::FIELD_CHARS_MAX,
         },
         "statuses": {
             "max_characters": post_limit.chars,
-            "max_media_attachments": widened(limits::POST_ATTACHMENTS_MAX, visitor.gateway.attachments_max()),
-            "supported_mime_types": Vec::from_iter(formats.map(Format::media_type)),
+            "max_media_attachments": visitor.gateway.attachments_max(),
+            "supported_mime_types": Format::ALL.map(Format::media_type),
             "characters_reserved_per_url": limits::LINK_CHARS,
         },
         "media_attachments": {
             "supported_mime_types": media::ACCEPTED_TYPES,
-            "description_limit": widened(post_limit.description_chars(), limits::WIDE_DESCRIPTION_CHARS_MAX),
+            "description_limit": limits::WIDE_DESCRIPTION_CHARS_MAX,
             // Android apps read these as 32-bit integers, and cannot log in if one is larger.
             "image_size_limit": i32::try_from(files.picture_bytes).unwrap_or(i32::MAX),
             "image_matrix_limit": i32::try_from(files.picture_pixels).unwrap_or(i32::MAX),
@@ -255,12 +252,11 @@ async fn summary(visitor: Visitor) -> ApiResult {
     let info = visitor.gateway.info().await;
     let pictures = visitor.gateway.site().await;
     let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
-    let limit = visitor.gateway.post_limit().await;
-    let is_wide = visitor.gateway.may_support(gaggle_base::capability::WIDE_LIMITS).await;
+    let limit = visitor.gateway.post_limit();
     json(&json!({
-        "max_attachments": if is_wide { visitor.gateway.attachments_max() } else { limits::POST_ATTACHMENTS_MAX },
-        // The web UI offers them only then, because the gateway of an earlier release would ignore their parameters.
-        "narrow_audiences": visitor.gateway.may_support(gaggle_base::capability::NARROW_AUDIENCES).await,
+        "max_attachments": visitor.gateway.attachments_max(),
+        // The web UI of 0.1.17 offers these audiences only if this is set.
+        "narrow_audiences": true,
         "post_limit": {"chars": limit.chars, "bytes": limit.bytes},
         "name": info.name(),
         "description": info.get("description"),

@@ -53,7 +53,7 @@ async fn status(Admin(staff): Admin) -> ApiResult {
     let config = gateway.federation.as_ref().map(|federation| &federation.config);
     let site = Site::of(gateway);
     let mut servers: Vec<ServerStatus> = match &site {
-        Some(site) => site.client.values_if_supported().await?,
+        Some(site) => site.client.values().await?,
         None => Vec::new(),
     };
     servers.sort_by(|a, b| a.origin.cmp(&b.origin));

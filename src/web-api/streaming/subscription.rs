@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::cursor::Delivered;
 use crate::common::posts::{is_reply, is_unlisted, passes_media_filter};
-use gaggle_base::build;
 use gaggle_base::id::Hashtag;
 use gaggle_client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
 use gaggle_web::entities::conversation::conversation;
@@ -185,7 +184,6 @@ async fn event(
                 None => None,
             }
         }
-        _ => None,
     })
 }
 
@@ -194,7 +192,7 @@ async fn event(
 async fn conversation_payload(caller: &Caller, message: &PostView) -> ApiResult<Option<String>> {
     let Some(id) = message.conversation() else { return Ok(None) };
     let Some(current) = caller.client.conversation(id).await? else { return Ok(None) };
-    let updated = build!(Conversation { last: message.clone(), ..current });
+    let updated = Conversation { last: message.clone(), ..current };
     let accounts = caller.accounts(status::names([message])).await?;
     conversation(&updated, caller.me()?.user, &accounts, &caller.base).as_ref().map(text).transpose()
 }

@@ -8,7 +8,6 @@ use serde_json::json;
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
 use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
-use gaggle_base::build;
 use gaggle_base::id::Hashtag;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Profile;
@@ -62,7 +61,7 @@ async fn suspended_remote(caller: &Caller, name: String) -> ApiResult<Option<Pro
         return Ok(None);
     }
     let remote = Some(Box::new(RemoteProfile { uri: remote.uri, ..RemoteProfile::default() }));
-    Ok(Some(build!(Profile { user, name, since, remote, suspended: Some(true), ..Profile::default() })))
+    Ok(Some(Profile { user, name, since, remote, suspended: Some(true), ..Profile::default() }))
 }
 
 /// The account with this id, or `None` if it is a suspended remote one, whose lists are empty.
@@ -107,7 +106,7 @@ async fn familiar_followers(User(caller): User, Params(Ids { id }): Params<Ids>)
         for profile in caller.client.profiles(Query::Profiles(names)).await? {
             caller.gateway.rate_limits.request(caller.principal)?;
             let list = Related::FamiliarFollowers(profile.name);
-            let followers = users::related(&caller, &list, &page, None).await?.unwrap_or_default();
+            let followers = users::related(&caller, &list, &page, None).await?;
             let accounts: Vec<_> =
                 followers.iter().map(|(_, follower)| account(follower, &caller.base, &site)).collect();
             found.push(json!({"id": ids::of_user(profile.user), "accounts": accounts}));

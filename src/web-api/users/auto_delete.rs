@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use crate::auth::access::{confirm_password, session_token};
-use gaggle_base::capability;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_client::ErrorCode;
 use gaggle_client::v2::auto_delete::{Exception, Policy};
@@ -59,9 +58,6 @@ fn entity(policy: Option<&Policy>, now: Wall) -> Json {
 }
 
 async fn stored(caller: &Caller) -> ApiResult<Option<Policy>> {
-    if !caller.client.supports(capability::ENTRANCE).await? {
-        return Ok(None);
-    }
     Ok(caller.client.read(reads::records::value(Collection::AutoDelete, RecordKey::Own)).await?.get())
 }
 

@@ -9,6 +9,7 @@ use crate::common::writes::text_op;
 use crate::users::profile_extras::ExtraParams;
 use gaggle_base::convert;
 use gaggle_client::text::graphemes;
+use gaggle_client::v2::Action;
 use gaggle_client::v2::QuotePolicy;
 use gaggle_client::v2::{Collection, Operation, Profile, ProfileUpdate, Value, Visibility, reads};
 use gaggle_media::Purpose;
@@ -165,7 +166,7 @@ async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
     let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
     let more_fields = fields.as_mut().map(Preferences::split_off_fields);
     let extra_ops = extra.writes(caller, more_fields).await?;
-    let markdown = formats::flag(caller, params.source.status_content_type.as_deref()).await?;
+    let markdown = formats::flag(params.source.status_content_type.as_deref());
     let preferences = vec![preferences(&params, fields.as_deref(), markdown)];
     let mut ops = Vec::new();
     for (Verbatim(text), collection) in
@@ -184,23 +185,19 @@ async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
         ops.push(Operation::set(Collection::Upload, picture.files.id.key(), Value::of(&picture)));
         ops.push(Operation::set_own(collection, Value::of(&picture)));
     }
-    apply(
-        caller,
-        ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences },
-        extra_ops,
-    )
-    .await
+    let ops = [extra_ops, ops].concat();
+    apply(caller, ProfileUpdate { ops, locked: params.locked, visibility: params.source.privacy, preferences }).await
 }
 
 /// Restores the generated avatar, or the default header.
 async fn remove_picture(User(caller): User, collection: Collection) -> ApiResult {
     let update = ProfileUpdate { ops: vec![Operation::set_own(collection, Value::Off)], ..ProfileUpdate::default() };
-    respond(&caller, &apply(&caller, update, Vec::new()).await?).await
+    respond(&caller, &apply(&caller, update).await?).await
 }
 
-/// Updates the profile, and returns it. `extra_ops` need cluster version 9.
-async fn apply(caller: &Caller, update: ProfileUpdate, extra_ops: Vec<Operation>) -> ApiResult<Profile> {
-    let outcome = caller.client.update_profile_with(update, extra_ops).await;
+/// Updates the profile, and returns it.
+async fn apply(caller: &Caller, update: ProfileUpdate) -> ApiResult<Profile> {
+    let outcome = caller.client.perform(Action::UpdateProfile(update)).await;
     caller.gateway.forget(&caller.me()?.name);
     let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
     links::verify_local(&caller.gateway, profile.clone());

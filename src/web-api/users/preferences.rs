@@ -4,7 +4,6 @@ use axum::http::{HeaderMap, header};
 use serde::Deserialize;
 use serde_json::json;
 
-use gaggle_base::capability;
 use gaggle_base::id::Language;
 use gaggle_client::v2::personal::{MediaDisplay, ReadingPreferences};
 use gaggle_client::v2::{Collection, RecordKey, Value};
@@ -71,10 +70,7 @@ fn respond(caller: &Caller, headers: &HeaderMap, reading: ReadingPreferences) ->
 async fn languages(User(caller): User) -> ApiResult {
     let operator = caller.gateway.client();
     let user = caller.me()?.user;
-    let chosen = match operator.supports(capability::LANGUAGES).await? {
-        true => operator.account_record(user, Collection::ReadingLanguages, RecordKey::Own).await?.into_text(),
-        false => None,
-    };
+    let chosen = operator.account_record(user, Collection::ReadingLanguages, RecordKey::Own).await?.into_text();
     let chosen = Vec::from_iter(chosen.iter().flat_map(|codes| codes.as_str().split_whitespace()));
     json(&json!({"locale": Locale::of_account(&operator, user).await?.code(), "chosen_languages": chosen}))
 }
@@ -102,7 +98,6 @@ async fn set_languages(User(caller): User, Params(params): Params<LanguageParams
         } else {
             Value::Text(codes.join(" ").parse().map_err(ApiError::invalid)?)
         };
-        caller.client.require(capability::LANGUAGES).await?;
         caller.client.put(Collection::ReadingLanguages, RecordKey::Own, value).await?;
     }
     if let Some(locale) = locale {

@@ -2,7 +2,6 @@
 
 use serde::Deserialize;
 
-use gaggle_base::capability::NARROW_AUDIENCES;
 use gaggle_base::convert;
 use gaggle_base::limits::{self, DESCRIPTION_CHARS_MAX};
 use gaggle_client::text::graphemes;
@@ -51,9 +50,6 @@ impl ExtraParams {
         if let Some(wanted) = self.web_visibility.filter(|wanted| *wanted != me.web_visibility.unwrap_or_default()) {
             writes.push(Operation::set_own(Collection::WebVisibility, wanted.value()));
         }
-        if writes.iter().any(|op| matches!(op, Operation::Record(one) if one.collection.since() >= NARROW_AUDIENCES)) {
-            caller.client.require(NARROW_AUDIENCES).await?;
-        }
 
         let before = me.extras.as_deref().cloned().unwrap_or_default();
         let extras = ProfileExtras {
@@ -66,8 +62,7 @@ impl ExtraParams {
             fields: fields.unwrap_or_else(|| before.fields.clone()),
         };
         let value = Value::of(&extras);
-        let has_long_texts = caller.client.supports(gaggle_base::capability::LONG_TEXTS).await?;
-        let max = if has_long_texts { limits::PROFILE_EXTRAS_BYTES_MAX } else { limits::LARGE_RECORD_BYTES_MAX };
+        let max = limits::PROFILE_EXTRAS_BYTES_MAX;
         if matches!(&value, Value::Typed(bytes) if bytes.len() > max) {
             return Err(ApiError::invalid(format!(
                 "Descriptions, domains and fields can have at most {max} bytes in all"

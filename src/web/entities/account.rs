@@ -343,23 +343,22 @@ pub fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use gaggle_base::build;
 
     #[test]
     fn handles_are_lowercase() {
-        let profile = build!(Profile { name: "Iena".to_owned(), ..Profile::default() });
+        let profile = Profile { name: "Iena".to_owned(), ..Profile::default() };
         let account = account(&profile, "http://g", &SitePictures::default());
         assert_eq!([&account["acct"], &account["username"], &account["url"]], ["iena", "iena", "http://g/@iena"]);
     }
 
     #[test]
     fn a_default_visibility_in_the_preferences_applies_until_the_cluster_has_one() {
-        let stored = |preferences: &str| build!(Profile { preferences: preferences.to_owned(), ..Profile::default() });
+        let stored = |preferences: &str| Profile { preferences: preferences.to_owned(), ..Profile::default() };
         let unlisted = stored(r#"{"privacy": "unlisted"}"#);
         assert_eq!(default_visibility(&stored("")), Visibility::Public);
         assert_eq!(default_visibility(&unlisted), Visibility::Unlisted);
         assert_eq!(default_visibility(&stored(r#"{"privacy": "friends"}"#)), Visibility::Private);
-        let replaced = build!(Profile { default_visibility: Some(Visibility::Public), ..unlisted });
+        let replaced = Profile { default_visibility: Some(Visibility::Public), ..unlisted };
         assert_eq!(default_visibility(&replaced), Visibility::Public);
     }
 }

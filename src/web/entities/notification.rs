@@ -53,7 +53,7 @@ pub fn type_name(one: &Notification) -> &'static str {
         NotificationKind::Update => "update",
         NotificationKind::Quote => "quote",
         NotificationKind::Warning => "moderation_warning",
-        NotificationKind::Site | _ => one.notice.as_ref().map_or("unknown", |notice| notice.subject.type_name()),
+        NotificationKind::Site => one.notice.as_ref().map_or("unknown", |notice| notice.subject.type_name()),
     }
 }
 

@@ -9,7 +9,6 @@ use crate::entities::admin::own_report;
 use crate::entities::dates::wall_time;
 use crate::error::ApiResult;
 use crate::ids;
-use gaggle_base::build;
 use gaggle_client::v2::site_notice::{NoticeView, Subject};
 use gaggle_client::v2::{Notification, Profile};
 
@@ -75,13 +74,13 @@ pub(super) fn applicant(one: &Notification) -> Option<Profile> {
     let NoticeView { subject: Subject::SignUp { account, .. }, is_open: true, .. } = one.notice.as_deref()? else {
         return None;
     };
-    Some(build!(Profile {
+    Some(Profile {
         user: *account,
         name: one.by.clone(),
         since: one.timestamp.hlc,
         date: one.date,
         ..Profile::default()
-    }))
+    })
 }
 
 /// The accounts, with one for each applicant among these notifications.

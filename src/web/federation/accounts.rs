@@ -40,11 +40,6 @@ pub(super) enum Source {
 }
 
 impl Remote {
-    /// Whether the cluster has a capability of version 13 or later.
-    pub(super) fn supports(&self, capability: u16) -> bool {
-        self.state.version >= Some(capability)
-    }
-
     pub(super) fn profile(&self) -> RemoteProfile {
         self.state.profile.remote.as_deref().cloned().unwrap_or_default()
     }
@@ -68,16 +63,6 @@ impl Remote {
             web_visibility: None,
         };
         write(&self.client, draft, &profile).await
-    }
-
-    /// Whether the cluster joins replies to late parents, and hides missing posts, yet.
-    pub(super) fn has_recovery(&self) -> bool {
-        self.state.version >= Some(capability::INBOX_RECOVERY)
-    }
-
-    /// Whether the cluster stores policies, stamps and the counts of other servers yet.
-    pub(super) fn has_full_federation(&self) -> bool {
-        self.state.version.is_some()
     }
 }
 
@@ -191,14 +176,14 @@ pub(super) async fn store_with(
         draft.web_visibility = Some(WebVisibility::hiding(hides));
     }
     let client = site.client.as_remote(uri);
-    if before.as_ref().is_some_and(|before| before.state.is_deleted && before.has_full_federation()) {
+    if before.as_ref().is_some_and(|before| before.state.is_deleted) {
         while client.perform(Action::Receive(Received::Return(Box::new(draft.actor.clone())))).await?.has_more {}
     }
     draft.actor.profile = before.as_ref().map(|before| before.actor.profile.clone()).unwrap_or_default();
     write(&client, draft, &profile).await?;
     match before {
         None => sanctions::apply_to_new(site, actor, handle).await?,
-        Some(before) if before.has_recovery() && (actor.suspended || is_suspended_at_origin(&before.state)) => {
+        Some(before) if actor.suspended || is_suspended_at_origin(&before.state) => {
             sanctions::apply_to_stored(site, before.user).await?;
         }
         Some(_) => {}

@@ -40,9 +40,7 @@ pub(super) async fn decide(
     instrument: &Reference,
 ) -> ApiResult<()> {
     let site = fetcher.site;
-    let Some((id, quoting)) =
-        request.id.as_ref().zip(instrument.id()).filter(|_| sender.has_full_federation() && site.is_local(object))
-    else {
+    let Some((id, quoting)) = request.id.as_ref().zip(instrument.id()).filter(|_| site.is_local(object)) else {
         return Ok(());
     };
     let quoted = posts::stored(site, object).await?.ok_or_else(ApiError::not_found)?;
@@ -89,7 +87,7 @@ pub(super) async fn apply_response(
     response: &Activity,
     object: &Reference,
 ) -> ApiResult<()> {
-    let Some(uri) = object.id().map(Url::as_str).filter(|_| sender.has_full_federation()) else { return Ok(()) };
+    let Some(uri) = object.id().map(Url::as_str) else { return Ok(()) };
     let local = |uri| Object::of_local_uri(site.base(), uri);
     let is_accept = matches!(response.kind, Kind::Accept(_));
     if let Some((actor, id)) = uri.split_once("/announces/").or_else(|| uri.split_once("/likes/")) {
@@ -113,8 +111,7 @@ pub(super) async fn apply_response(
 
 /// Revokes the stamp whose deletion another server has passed on, if its origin confirms that.
 pub(super) async fn apply_forwarded_revocation(fetcher: &mut Fetcher<'_>, author: &Url, stamp: &Url) -> ApiResult<()> {
-    let Some(author) = accounts::stored(fetcher.site, author.as_str()).await?.filter(Remote::has_full_federation)
-    else {
+    let Some(author) = accounts::stored(fetcher.site, author.as_str()).await? else {
         return Ok(());
     };
     let quote = fetcher.site.client.read(reads::federation::stamped(author.user, stamp.to_string())).await?;
@@ -129,7 +126,7 @@ pub(super) async fn apply_forwarded_revocation(fetcher: &mut Fetcher<'_>, author
 /// The stamps that the author of `target` has given a local post.
 pub(super) async fn stamps(site: &Site, target: &PostId, post: &PostId) -> ApiResult<Stamps> {
     let author = site.client.account_state(target.author).await?;
-    if author.is_none_or(|author| author.actor.is_none() || author.version.is_none()) {
+    if author.is_none_or(|author| author.actor.is_none()) {
         return Ok(Stamps::default());
     }
     Ok(site

@@ -284,7 +284,7 @@ impl Sender {
         if Instant::now() >= self.next_retries {
             self.next_retries = Instant::now() + RETRIES_PAUSE;
             self.deliveries.measured = LocalStatus::get().expiry_time().await.measured;
-            for DeliveryRetry { server, id } in self.site.client.values_if_supported::<DeliveryRetry>().await? {
+            for DeliveryRetry { server, id } in self.site.client.values::<DeliveryRetry>().await? {
                 if self.retried.insert(server, id) != Some(id) {
                     self.deliveries.retry(self.site.now(), server);
                     self.next_rescan = Instant::now();

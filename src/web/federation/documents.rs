@@ -122,7 +122,7 @@ pub(super) fn addressing(site: &Site, author: UserId, visibility: Visibility, ot
         Visibility::Public => [public, [followers, others].concat()],
         Visibility::Unlisted => [followers, [public, others].concat()],
         Visibility::Private => [followers, others],
-        Visibility::Direct | _ => [others, Vec::new()],
+        Visibility::Direct => [others, Vec::new()],
     }
 }
 
@@ -213,7 +213,7 @@ async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: Local
     note.can_quote = match details.quote_policy {
         Some(QuotePolicy::Public) => vec![PUBLIC.to_owned()],
         Some(QuotePolicy::Followers) => vec![site.collection(details.user, "followers")],
-        Some(QuotePolicy::Nobody | _) | None => Vec::new(),
+        Some(QuotePolicy::Nobody) | None => Vec::new(),
     };
     Ok(note)
 }

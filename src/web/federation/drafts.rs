@@ -9,8 +9,8 @@ use super::policies;
 use super::site::{Site, unavailable};
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::{Hashtag, PostText, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_base::{build, capability, limits};
 use gaggle_client::v2::federation_model::{Arrival, RemoteDraft, is_of_gaggle};
 use gaggle_client::v2::remote::{
     Body, BodyPart, RemoteActor, RemoteContent, RemoteMedia, RemotePost, RemoteState, RemoteTally,
@@ -65,8 +65,6 @@ pub struct Reception<'a> {
     pub base: &'a str,
     pub now: Wall,
     pub author: &'a RemoteActor,
-    /// The cluster version, if it is 13 or later.
-    pub version: Option<u16>,
     /// Whether the site shows the media of the author's server.
     pub has_media: bool,
 }
@@ -74,11 +72,7 @@ pub struct Reception<'a> {
 impl<'a> Reception<'a> {
     pub(super) fn at(site: &'a Site, author: &'a Remote, note: &Note) -> Self {
         let has_media = site.rules.of(authority(&note.id)).is_none_or(|rule| !rule.rejects_media);
-        Self { base: site.base(), now: site.now(), author: &author.actor, version: author.state.version, has_media }
-    }
-
-    fn supports(&self, capability: u16) -> bool {
-        self.version >= Some(capability)
+        Self { base: site.base(), now: site.now(), author: &author.actor, has_media }
     }
 
     fn is_local(&self, url: &Url) -> bool {
@@ -90,7 +84,7 @@ impl<'a> Reception<'a> {
 pub fn of(site: &Reception<'_>, note: &Note, known: References, via: Via) -> ApiResult<(RemoteDraft, Vec<BodyPart>)> {
     let (arrival, update) = match via {
         Via::Create | Via::QuoteRequest => (Arrival::Create, None),
-        Via::Update(key) => (Arrival::Update, site.supports(capability::INBOX_RECOVERY).then_some(key)),
+        Via::Update(key) => (Arrival::Update, Some(key)),
         Via::Fetch => (Arrival::Fetch, None),
     };
     let followers = site.author.followers.as_deref().and_then(|url| url.parse().ok());
@@ -103,18 +97,15 @@ pub fn of(site: &Reception<'_>, note: &Note, known: References, via: Via) -> Api
     let warning = note.warning.as_deref().and_then(|text| cut(text, WARNING_CHARS_MAX, 3 * WARNING_CHARS_MAX));
     let poll = poll(note, site.now);
     let space = limits::REMOTE_TEXT_AND_POLL_BYTES_MAX - poll.as_ref().map_or(0, |(poll, ..)| poll.content_bytes());
-    let missing_parent =
-        note.in_reply_to.as_ref().filter(|_| known.parent.is_none() && site.supports(capability::INBOX_RECOVERY));
+    let missing_parent = note.in_reply_to.as_ref().filter(|_| known.parent.is_none());
     let missing_parent = missing_parent.map(|uri| key_of(uri.as_str()));
     // Mastodon sends the post before its request. An earlier release of Gaggle sends no request at all.
     let asks = matches!(via, Via::QuoteRequest) || (note.asks_consent && !is_of_gaggle(&site.author.uri));
-    let has_approver = asks
-        && visibility == Visibility::Private
-        && note.quote.as_ref().is_some_and(|quoted| site.is_local(quoted))
-        && site.supports(capability::REMOTE_AUDIENCES);
+    let has_approver =
+        asks && visibility == Visibility::Private && note.quote.as_ref().is_some_and(|quoted| site.is_local(quoted));
     let mut draft = RemoteDraft {
         approver: known.quote.as_ref().filter(|_| has_approver).map(|quoted| quoted.author),
-        state: site.version.is_some().then(|| (state(site, note), arrival)),
+        state: Some((state(site, note), arrival)),
         post: RemotePost {
             key: UserId::NOBODY,
             updated: note.updated.map(Wall),
@@ -196,7 +187,7 @@ fn plain_text(note: &Note, warning: &str, space: usize) -> Option<PostText> {
 fn poll(note: &Note, now: Wall) -> Option<(Poll, Option<Wall>, RemoteTally)> {
     let remote = note.poll.as_ref()?;
     let (options, counts): (Vec<String>, Vec<u32>) = remote.options.iter().cloned().unzip();
-    let poll = build!(Poll { options, multiple: remote.multiple, ..Poll::default() });
+    let poll = Poll { options, multiple: remote.multiple, ..Poll::default() };
     let voters = remote.voters.unwrap_or_else(|| counts.iter().fold(0, |sum, count| count.saturating_add(sum)));
     let end = remote.ends.map(Wall).filter(|end| !remote.closed || *end < now).or(remote.closed.then_some(now));
     let fits = poll.check().is_ok() && poll.content_bytes() <= limits::REMOTE_POLL_BYTES_MAX;

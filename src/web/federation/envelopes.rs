@@ -15,7 +15,7 @@ use gaggle_client::v2::admin_model::Report;
 use gaggle_client::v2::consent::QuoteDecision;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle};
 use gaggle_client::v2::former::Alias;
-use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, if_upgraded, reads};
+use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
 use gaggle_federation::outgoing;
 
 /// One activity that is being turned into documents.
@@ -30,12 +30,15 @@ struct Envelope<'a> {
 /// The documents of the activity with this key; none if it is obsolete.
 pub(super) async fn render(site: &Site, key: UserId, outgoing: &Outgoing) -> ApiResult<Vec<Json>> {
     // Any other activity that no longer holds has no recipients.
-    let current = match matches!(outgoing.activity, Activity::Undo(..) | Activity::Toggle(_, Toggle::Block(_))) {
-        true => if_upgraded(site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await)?,
-        false => None,
+    let may_have_changed = matches!(outgoing.activity, Activity::Undo(..) | Activity::Toggle(_, Toggle::Block(_)));
+    let current = if may_have_changed {
+        site.client.read(reads::federation::current(Box::new(outgoing.clone()))).await?
+    } else {
+        vec![outgoing.activity.clone()]
     };
+
     let mut all = Vec::new();
-    for activity in current.unwrap_or_else(|| vec![outgoing.activity.clone()]) {
+    for activity in current {
         let outgoing = &Outgoing { activity, ..outgoing.clone() };
         all.extend(Envelope { site, key, outgoing, actor: actor(site, outgoing) }.documents().await?);
     }

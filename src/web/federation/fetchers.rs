@@ -13,7 +13,6 @@ use super::signer;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
 use crate::server::federation::Work;
-use gaggle_base::capability;
 use gaggle_client::v2::federation_model::{Activity, Outgoing};
 use gaggle_client::v2::{Collection, Operation, PostView, Value};
 use gaggle_federation::authority;
@@ -40,7 +39,7 @@ pub(super) async fn identify(site: &Site, parts: &Parts, signature: &Signature) 
 }
 
 async fn record(site: Site, parts: Parts, signature: Signature, posts: Vec<PostView>) -> ApiResult<()> {
-    if posts.is_empty() || !site.client.supports(capability::WIDER_REACH).await? {
+    if posts.is_empty() {
         return Ok(());
     }
     let mut found = identify(&site, &parts, &signature).await;

@@ -25,7 +25,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::v2::delivery_model::Follower;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Received, ServerId, Toggle};
-use gaggle_client::v2::{Client, if_upgraded, key_of, reads};
+use gaggle_client::v2::{Client, key_of, reads};
 use gaggle_client::{Barrier, LocalStatus};
 use gaggle_federation::followers::{Digest, HEADER, Listing, Summary};
 use gaggle_federation::signature::Signature;
@@ -34,17 +34,16 @@ use gaggle_federation::{MEDIA_TYPE, authority, outgoing, same_origin};
 /// The last segment of the URL at which a server reads its own part of an account's followers.
 pub(super) const PARTIAL: &str = "followers_synchronization";
 
-/// An account's followers on other servers than its own, by their URIs; `None` if the primary is too old to list them.
-async fn stored(site: &Site, user: UserId) -> ApiResult<Option<BTreeMap<String, Follower>>> {
+/// An account's followers on other servers than its own, by their URIs.
+async fn stored(site: &Site, user: UserId) -> ApiResult<BTreeMap<String, Follower>> {
     let mut all = BTreeMap::new();
     let mut after = None;
     loop {
-        let response = site.client.read(reads::federation::followers(user, after)).await;
-        let Some(page) = if_upgraded(response)? else { return Ok(None) };
+        let page = site.client.read(reads::federation::followers(user, after)).await?;
         all.extend(page.items.into_iter().map(|follower| (follower.uri.clone(), follower)));
         after = page.next;
         if after.is_none() {
-            return Ok(Some(all));
+            return Ok(all);
         }
     }
 }
@@ -60,7 +59,7 @@ fn server_of(uri: &str) -> Option<ServerId> {
 /// [`stored`], once this host holds what any host held at the start. Otherwise a follow may be missing here.
 async fn agreed(site: &Site, user: UserId) -> ApiResult<BTreeMap<String, Follower>> {
     if LocalStatus::get().is_store_confirmed().await && site.passes(Barrier::HERE).await? {
-        return stored(site, user).await?.ok_or_else(|| unavailable("This site is being upgraded"));
+        return stored(site, user).await;
     }
     Err(unavailable("This site may have further followers. Try again later"))
 }
@@ -70,7 +69,7 @@ pub(super) async fn digests(site: &Site, user: UserId) -> ApiResult<Option<BTree
     if !LocalStatus::get().is_store_confirmed().await {
         return Ok(None);
     }
-    let Some(followers) = stored(site, user).await? else { return Ok(None) };
+    let followers = stored(site, user).await?;
     let mut all = BTreeMap::<ServerId, Digest>::new();
     for (server, uri) in approved(&followers).filter_map(|uri| Some((server_of(uri)?, uri))) {
         all.entry(server).or_default().insert(uri);
@@ -112,7 +111,7 @@ pub(super) fn compare(site: &Site, sender: &Remote, parts: &Parts, signature: &S
 
 /// Makes the local followers of a remote account agree with its server. `client` acts as that account.
 async fn adopt(site: Site, followee: UserId, client: Client, summary: Summary) -> ApiResult<()> {
-    let Some(before) = stored(&site, followee).await? else { return Ok(()) };
+    let before = stored(&site, followee).await?;
     if Digest::of(approved(&before)) == summary.digest
         || site.federation.take(Work::Refresh, &followee.to_string()).is_err()
     {

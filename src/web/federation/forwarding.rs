@@ -10,8 +10,8 @@ use super::site::Site;
 use crate::error::ApiResult;
 use crate::server::federation::Work;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_base::{capability, limits};
 use gaggle_client::v2::federation_model::{self, Forward, Outgoing, remote_post_id};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of, reads};
 use gaggle_federation::{Activity, Document, Kind, Note, authority};
@@ -19,7 +19,7 @@ use gaggle_protocol::model::record::operator_id;
 
 /// Queues an activity that has just been applied, if others need it. After an error its sender repeats both steps.
 pub(super) async fn queue(site: &Site, sender: &Remote, activity: &Activity, body: &[u8]) -> ApiResult<()> {
-    if !activity.is_signed || body.len() > limits::FORWARDED_BYTES_MAX || !sender.supports(capability::FORWARDING) {
+    if !activity.is_signed || body.len() > limits::FORWARDED_BYTES_MAX {
         return Ok(());
     }
     let Some((forward, note)) = subject(site, sender, activity) else { return Ok(()) };

@@ -11,7 +11,6 @@ use super::site::Site;
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
 use gaggle_client::v2::federation_model::Object;
@@ -28,7 +27,6 @@ pub(super) struct Refetch(Option<Wall>);
 
 impl Worker for Refetch {
     const TASK: &str = "fetch missing posts";
-    const NEEDS: u16 = capability::INBOX_RECOVERY;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let site = Site::required(gateway).await?;

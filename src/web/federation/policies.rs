@@ -76,9 +76,7 @@ pub(super) async fn verify_stamp(
         {
             Received::Approve(quote, Interaction::Quote, stamp.id.into())
         }
-        Err(error) if error.is_not_found() && !error.is_gone() && author.has_recovery() => {
-            Received::Missing(uri.to_string())
-        }
+        Err(error) if error.is_not_found() && !error.is_gone() => Received::Missing(uri.to_string()),
         Err(error) if error.is_not_found() => Received::RejectQuote(quote),
         Ok(_) | Err(_) => return Ok(()),
     };

@@ -150,7 +150,6 @@ pub(super) async fn refresh(fetcher: &mut Fetcher<'_>, uri: &Url, post: &PostId)
     if error.is_not_found()
         && let Some(author) = client.uri_of(Object::Account(post.author)).await?
         && let Some(author) = accounts::stored(fetcher.site, &author).await?
-        && (error.is_gone() || author.has_recovery())
     {
         let uri = uri.to_string();
         author.client.receive(if error.is_gone() { Received::Delete(uri) } else { Received::Missing(uri) }).await?;
@@ -199,7 +198,7 @@ async fn write(fetcher: &mut Fetcher<'_>, author: &Remote, note: &Note, known: R
     if author.state.is_suspended {
         return Err(ApiError::unprocessable("The author of this post is suspended"));
     }
-    if let Some(quoted) = known.quote.as_ref().filter(|_| author.has_full_federation()) {
+    if let Some(quoted) = &known.quote {
         Box::pin(policies::verify_stamp(fetcher, author, note, quoted)).await?;
     }
     let (draft, parts) = drafts::of(&drafts::Reception::at(fetcher.site, author, note), note, known, via)?;

@@ -6,10 +6,9 @@ use url::Url;
 
 use super::site::Site;
 use crate::error::ApiResult;
-use gaggle_base::id::UserId;
 use gaggle_client::v2::delivery_model::Recipient;
 use gaggle_client::v2::federation_model::{Outgoing, Page, ServerId, Severity};
-use gaggle_client::v2::{if_upgraded, reads};
+use gaggle_client::v2::reads;
 use gaggle_federation::authority;
 
 /// A server that an activity is meant for.
@@ -39,7 +38,8 @@ pub(super) async fn of(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<S
     let mut all = BTreeMap::new();
     let mut after = None;
     loop {
-        let Page { items, next } = page(site, outgoing, after).await?;
+        let Page { items, next } =
+            site.client.read(reads::federation::recipients(Box::new(outgoing.clone()), after)).await?;
         for Recipient { inbox, blocked } in items {
             let Ok(url) = inbox.parse::<Url>() else { continue };
             // An account that is blocked apart from its server must not hold up the others there.
@@ -60,13 +60,4 @@ pub(super) async fn of(site: &Site, outgoing: &Outgoing) -> ApiResult<BTreeMap<S
             return Ok(all);
         }
     }
-}
-
-async fn page(site: &Site, outgoing: &Outgoing, after: Option<UserId>) -> ApiResult<Page<Recipient>> {
-    let response = site.client.read(reads::federation::recipients(Box::new(outgoing.clone()), after)).await;
-    if let Some(page) = if_upgraded(response)? {
-        return Ok(page);
-    }
-    let Page { items, next } = site.client.read(reads::federation::inboxes(Box::new(outgoing.clone()), after)).await?;
-    Ok(Page { items: items.into_iter().map(|inbox| Recipient { inbox, blocked: None }).collect(), next })
 }

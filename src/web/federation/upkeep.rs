@@ -14,7 +14,6 @@ use crate::hosting::readiness::leader;
 use crate::server::federation::{Federation, Rules};
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::{DAY, Hlc};
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
@@ -82,7 +81,6 @@ struct Reload(Arc<Federation>, ProcessId);
 
 impl Worker for Reload {
     const TASK: &str = "load the state of federation";
-    const NEEDS: u16 = capability::FEDERATION;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let Self(federation, me) = self;
@@ -115,9 +113,6 @@ async fn turn_on(client: &Client, federation: &Federation) -> ApiResult<()> {
             return Err(unavailable("most hosts must be up to create the site's key"));
         }
         let handle_domain = federation.config.handle_domain.clone();
-        if handle_domain.is_some() {
-            client.require(capability::HANDLE_DOMAIN).await?;
-        }
         let key = spawn_blocking(SigningKey::generate).await.map_err(ApiError::internal)?;
         let site = FederationSite {
             url: federation.config.url.clone(),
@@ -135,7 +130,6 @@ struct TurnOff(ProcessId);
 
 impl Worker for TurnOff {
     const TASK: &str = "turn federation off";
-    const NEEDS: u16 = capability::FEDERATION;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         let client = gateway.client();

@@ -15,7 +15,6 @@ use tokio::time::Instant;
 
 use crate::hosting::reachability::is_unreachable;
 use crate::server::connections::tls::{CurrentCertificate, unix_now};
-use gaggle_base::build;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_client::v2::Client;
 use gaggle_client::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, LocalStatus};
@@ -89,13 +88,13 @@ impl Readiness {
             let pause = if problem.is_none() { PAUSE } else { PAUSE_UNREADY };
             // Update `/readyz` first, so that it already succeeds when the status shows `ready`.
             self.problem.send_replace(problem.clone());
-            LocalStatus::get().set_gateway(build!(GatewayReport {
+            LocalStatus::get().set_gateway(GatewayReport {
                 problem,
                 is_listening: true,
                 connections: u32::try_from(connections()).unwrap_or(u32::MAX),
                 certificate_expires: validity.map(|validity| validity.until),
                 ..GatewayReport::default()
-            }));
+            });
             tokio::time::sleep(pause).await;
         }
     }

@@ -9,7 +9,6 @@ use tokio::time::{Instant, sleep};
 use crate::retry::Retry;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::steady::advance;
 use gaggle_base::time::{Hlc, Wall};
@@ -69,7 +68,6 @@ pub(crate) struct Clocks(Readings);
 
 impl Worker for Clocks {
     const TASK: &str = "advance the clocks of automatic deletion";
-    const NEEDS: u16 = capability::ENTRANCE;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         self.0 = tick(&gateway.client(), &self.0).await?;

@@ -2,11 +2,10 @@
 
 use crate::error::ApiResult;
 use crate::server::caller::Caller;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_client::ClientError;
-use gaggle_client::v2::{Client, Collection, Operation, Profile, Query, RecordKey, Related, Value, key_of, reads};
+use gaggle_client::v2::{Client, Collection, Profile, Query, RecordKey, Related, reads};
 
 /// The job. `client` acts as the operators.
 pub(super) async fn run(client: &Client, user: UserId, domain: &str) -> Result<(), ClientError> {
@@ -22,26 +21,7 @@ pub(super) async fn run(client: &Client, user: UserId, domain: &str) -> Result<(
 /// Does the work within the request that has stored the block, so the follows are gone when that returns. If the request
 /// is interrupted, the job finishes it.
 pub async fn begin(caller: &Caller, domain: &str) -> ApiResult<()> {
-    match caller.client.supports(capability::BULK_ACTIONS).await? {
-        true => Ok(run(&caller.gateway.client(), caller.me()?.user, domain).await?),
-        false => without_job(caller, domain).await,
-    }
-}
-
-/// Before cluster version 14, the request does all of the work.
-async fn without_job(caller: &Caller, domain: &str) -> ApiResult<()> {
-    let stored = reads::records::value(Collection::DomainBlock, RecordKey::Id(key_of(domain)));
-    if caller.client.read(stored).await? == Value::Off {
-        // This was a late retry, and the user has lifted the block since.
-        return Ok(());
-    }
-    // A retry finds other accounts, so these writes must not take their ids from the request's key.
-    let client = caller.client.clone().acting(None);
-    let mut followers = followers_at(caller, domain).await?;
-    followers.extend(listed_at(&client, domain, Related::FollowRequests).await?);
-    client.write_in_batches(followers.into_iter().map(Operation::RemoveFollower).collect()).await?;
-    let followed = followed_at(&client, domain).await?;
-    Ok(client.write_in_batches(followed.into_iter().map(Operation::unfollow).collect()).await?)
+    Ok(run(&caller.gateway.client(), caller.me()?.user, domain).await?)
 }
 
 /// The handles of the caller's followers at a domain.
@@ -53,7 +33,7 @@ async fn listed_at(client: &Client, domain: &str, list: Related) -> ApiResult<Ve
     let mut handles = Vec::new();
     let mut before = None;
     loop {
-        let page = client.profiles(Query::new_related(list.clone(), before, u32::MAX)).await?;
+        let page = client.profiles(Query::Related { accounts: list.clone(), before, limit: u32::MAX }).await?;
         let Some(last) = page.last() else { return Ok(handles) };
         before = Some(last.user);
         handles.extend(handles_at(domain, page));

@@ -30,7 +30,7 @@ use crate::retry::Retry;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
 use gaggle_base::id::ProcessId;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_engine::jobs::ServiceFailure;
 use gaggle_engine::jobs::{Batch, Job, RUN_MAX, Reach, Scheduler, Task, Turns, begin, fail};
@@ -74,7 +74,7 @@ impl Worker for Jobs {
         let Self { runner, scheduler, retry_pause } = self;
         let client = gateway.client();
         *retry_pause = READ_PAUSE;
-        let Some(page) = if_upgraded(client.jobs(scheduler.scanned().clone()).await)? else { return Ok(READ_PAUSE) };
+        let page = client.jobs(scheduler.scanned().clone()).await?;
         if page.due.iter().chain(&page.caused).any(|job| job.task.is_irreversible()) {
             let hosts = client.status().await.map(|status| status.hosts).unwrap_or_default();
             let reach = Reach::of(hosts.iter().filter(|host| host.up).count(), hosts.len());

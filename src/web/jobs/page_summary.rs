@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use html5gum::Token;
 
-use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_client::v2::LinkPreview;
 use gaggle_federation::html::page_tokens;
@@ -33,13 +32,13 @@ pub(super) fn read(body: &[u8], content_type: &str) -> Option<Summary> {
         let mut found = names.iter().filter_map(|name| fields.get(*name)).map(|text| one_line(text, max));
         found.find(|text| !text.is_empty()).unwrap_or_default()
     };
-    let preview = build!(LinkPreview {
+    let preview = LinkPreview {
         url: String::new(),
         title: first(&["og:title", "twitter:title", TITLE], BYTES_MAX[0]),
         description: first(&["og:description", "twitter:description", "description"], BYTES_MAX[1]),
         site: first(&["og:site_name"], BYTES_MAX[2]),
         ..LinkPreview::default()
-    });
+    };
     let mut images = ["og:image", "og:image:url", "twitter:image"].into_iter().filter_map(|name| fields.get(name));
     let image = images.find(|url| !url.trim().is_empty()).cloned();
     let image_description = first(&["og:image:alt", "twitter:image:alt"], BYTES_MAX[3]);

@@ -11,7 +11,6 @@ use crate::error::ApiResult;
 use crate::outbound::{PAGE_BYTES_MAX, is_reserved};
 use crate::server::federation::Work;
 use crate::server::state::Gateway;
-use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{Collection, LinkPreview, Operation, PostId, PostView, Value};
@@ -65,7 +64,7 @@ async fn fetch(gateway: &Gateway, author: UserId, link: &str) -> Option<LinkPrev
         Some(url) => Box::pin(preview_image::copy(gateway, author, &url, image_description)).await,
         None => None,
     };
-    Some(build!(LinkPreview { url: link.to_owned(), image, ..preview }))
+    Some(LinkPreview { url: link.to_owned(), image, ..preview })
 }
 
 #[cfg(test)]

@@ -8,8 +8,6 @@ use url::Url;
 
 use crate::media::uploads::new_id;
 use crate::server::state::Gateway;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, MediaFiles};
 use gaggle_media::{Finished, Job, Limits, Purpose};
@@ -21,9 +19,6 @@ const TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Stores a small copy of a picture for a post of `author`. After any failure, the preview goes without it.
 pub(super) async fn copy(gateway: &Gateway, author: UserId, url: &Url, description: String) -> Option<Attachment> {
-    if !gateway.client().supports(capability::PREVIEW_IMAGES).await.ok()? {
-        return None;
-    }
     let finished = tokio::time::timeout(TIME_MAX, fetch(gateway, url)).await.ok()??;
     let path = finished.output();
     let output = finished.processed.output;
@@ -31,12 +26,12 @@ pub(super) async fn copy(gateway: &Gateway, author: UserId, url: &Url, descripti
         return None;
     }
     let (file, _) = gateway.files.store(&path, output.format.content_type()).await.ok()?;
-    Some(build!(Attachment {
+    Some(Attachment {
         size: Some(output.size),
         blurhash: finished.processed.blurhash.clone(),
         description: Some(description).filter(|text| !text.is_empty()),
-        ..Attachment::new(MediaFiles::from_parts(new_id().ok()?, Some(file), None))
-    }))
+        ..Attachment::new(MediaFiles { id: new_id().ok()?, original: Some(file), preview: None })
+    })
 }
 
 /// Downloads a picture and scales it down.

@@ -1,6 +1,5 @@
 //! Publishes a scheduled post, and then removes its record. Any gateway can repeat every step.
 
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::{Attachment, Client, Collection, NewPost, Operation, RecordKey, Value};
 use gaggle_client::{ClientError, ErrorCode};
@@ -25,8 +24,7 @@ pub(super) async fn run(client: &Client, owner: UserId, key: UserId) -> Result<(
     let failure = if attachments.len() < scheduled.media.len() {
         Some("an attachment is missing".to_owned())
     } else {
-        let post =
-            build!(NewPost { attachments: Some(attachments).filter(|all| !all.is_empty()), ..scheduled.post.clone() });
+        let post = NewPost { attachments: Some(attachments).filter(|all| !all.is_empty()), ..scheduled.post.clone() };
         match account.write(Operation::Post(post)).id(Task::Publish(owner, key).request_id()).await {
             Err(ClientError::Refused(error)) if PERMANENT.contains(&error.code) => Some(error.message),
             Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => None,

@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::hosting::readiness::leader;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, LocalStatus};
@@ -37,7 +36,6 @@ struct Detection {
 
 impl Worker for Detection {
     const TASK: &str = "look for spam waves";
-    const NEEDS: u16 = capability::WAVES;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         match LocalStatus::get().cluster().await.and_then(|health| leader(&health)) {

@@ -12,7 +12,6 @@ use std::sync::OnceLock;
 
 use maud::{Markup, html};
 
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
 use gaggle_client::v2::{Client, Collection, RecordKey, Value};
@@ -52,16 +51,12 @@ impl Locale {
 
     /// The language of an account or an applicant.
     pub async fn of_account(operator: &Client, user: UserId) -> Result<Self, ClientError> {
-        if !operator.supports(capability::LANGUAGES).await? {
-            return Ok(Self::default());
-        }
         let stored = operator.account_record(user, Collection::Locale, RecordKey::Own).await?.into_text();
         Ok(stored.and_then(|code| Self::preferred_in(code.as_str())).unwrap_or_default())
     }
 
     /// Makes it the language of the account that a client acts for.
     pub async fn store(self, client: &Client) -> Result<(), ClientError> {
-        client.require(capability::LANGUAGES).await?;
         client.put(Collection::Locale, RecordKey::Own, self.code().parse().map_or(Value::Off, Value::Text)).await
     }
 

@@ -9,8 +9,6 @@ use crate::error::{ApiError, ApiResult};
 use crate::media::form::Received;
 use crate::server::caller::Caller;
 use crate::server::quotas::upload_slots::UploadPermit;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::error::Reason;
 use gaggle_base::limits;
 use gaggle_client::v2::{Attachment, Collection, FileRef, MediaFiles, MediaId, Operation, Value};
@@ -83,15 +81,15 @@ impl Clean {
             store_file(caller, &output, Some(processed.output)),
             store_file(caller, &preview, processed.preview)
         )?;
-        let is_loop = processed.is_loop && caller.client.supports(capability::LOOPS).await?;
-        Ok(build!(Attachment {
+        let is_loop = processed.is_loop;
+        Ok(Attachment {
             size: Some(processed.output.size).filter(|size| *size != (0, 0)),
             preview_size: processed.preview.map(|preview| preview.size),
             duration_ms: processed.duration_ms,
             is_loop: is_loop.then_some(true),
             blurhash: processed.blurhash.clone(),
-            ..Attachment::new(MediaFiles::from_parts(id, original, preview))
-        }))
+            ..Attachment::new(MediaFiles { id, original, preview })
+        })
     }
 }
 
@@ -112,7 +110,8 @@ async fn check_quota(caller: &Caller, bytes: u64) -> ApiResult<()> {
         Reason::StorageQuota.text(),
         used / 1_000_000,
         quota / 1_000_000
-    )))
+    ))
+    .with_reason(Reason::StorageQuota.name()))
 }
 
 /// Writes the record of an upload.

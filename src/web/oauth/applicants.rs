@@ -6,7 +6,6 @@ use crate::oauth::sign_ups;
 use crate::server::caller::Visitor;
 use crate::server::quotas::rate_limits::Principal;
 use crate::server::unknown_tokens::{DECLINED, PENDING};
-use gaggle_base::capability;
 use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::SignUp;
@@ -31,9 +30,6 @@ fn pending() -> ApiError {
 /// Fails if a name and a stretched password are those of a recent applicant who has no account.
 pub(super) async fn check_recent(visitor: &Visitor, name: &str, proof: &str) -> ApiResult<()> {
     let client = visitor.gateway.client();
-    if !client.supports(capability::ENTRANCE).await? {
-        return Ok(());
-    }
     let stored = client.account_record(operator_id(), Collection::Applicant, key(name)).await?.get::<Applicant>();
     let Some(applicant) = stored.filter(|applicant| applicant.password == code_key(proof)) else { return Ok(()) };
     match client.read(reads::entrance::decision(applicant.user)).await? {

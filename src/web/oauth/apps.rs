@@ -10,7 +10,6 @@ use crate::scopes::Scopes;
 use crate::server::app_slots::Slots;
 use crate::server::app_tokens::Storage;
 use crate::server::state::Gateway;
-use gaggle_base::capability;
 use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{ClientError, ErrorCode, Refusal, token_key};
@@ -74,9 +73,7 @@ impl App {
 pub async fn add_app(gateway: &Gateway, text: PostText) -> ApiResult<String> {
     let claim = Slots::APPS.draw(gateway, "").await?;
     let key = token_key(&claim.secret);
-    if !Slots::APPS.put(gateway, key, text.as_str()).await? {
-        store_permanently(gateway, key, text).await?;
-    }
+    Slots::APPS.put(gateway, key, text.as_str()).await?;
     Ok(claim.secret.clone())
 }
 
@@ -92,7 +89,6 @@ pub async fn for_post(gateway: &Gateway, id: Option<&str>) -> Option<Box<PostApp
     if let Some(app) = cache().get(id) {
         return Some(Box::new(app.clone()));
     }
-    gateway.client().supports(capability::POST_APPS).await.ok().filter(|is_supported| *is_supported)?;
     let app = Box::pin(find_app(gateway, id)).await.ok()?;
     let app = PostApp::new(&app.name, app.website.as_deref());
     let mut cache = cache();

@@ -13,7 +13,6 @@ use crate::error::{ApiError, ApiResult};
 use crate::server::caller::Visitor;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, micros};
@@ -40,7 +39,6 @@ pub(crate) struct Defences {
 
 impl Worker for Defences {
     const TASK: &str = "update its rules for sign-ups";
-    const NEEDS: u16 = capability::ENTRANCE;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         gateway.ip_blocks.reload(&gateway.client()).await?;
@@ -77,9 +75,7 @@ pub(super) async fn check_sign_up(visitor: &Visitor, user: UserId, email: Option
     }
     if requires_confirmation(gateway) {
         email.ok_or_else(|| ApiError::invalid("E-mail address is required"))?;
-        if gateway.client().supports(capability::ENTRANCE).await? {
-            publish_setting(gateway).await?;
-        }
+        publish_setting(gateway).await?;
     }
     let Some(address) = email.map(str::trim) else { return Ok(()) };
     check_not_blocked(gateway, address).await?;
@@ -94,9 +90,6 @@ pub async fn check_address(gateway: &Gateway, user: UserId, address: &str) -> Ap
 
 async fn check_not_blocked(gateway: &Gateway, address: &str) -> ApiResult<()> {
     let client = gateway.client();
-    if !client.supports(capability::ENTRANCE).await? {
-        return Ok(());
-    }
     for block in covering(address) {
         if client.account_record(operator_id(), Collection::EmailBlock, RecordKey::Id(block.key())).await? != Value::Off
         {
@@ -145,9 +138,7 @@ pub(super) async fn note_sign_up(visitor: &Visitor, user: UserId, more: Option<O
     let client = visitor.gateway.client();
     let mut ops = vec![Operation::set(Collection::SignUpAddress, RecordKey::Id(user), Value::of(&visitor.ip))];
     ops.extend(more);
-    if client.supports(capability::ENTRANCE).await.unwrap_or(false)
-        && let Err(error) = client.write_all(ops).await
-    {
+    if let Err(error) = client.write_all(ops).await {
         tracing::warn!(%error, "cannot store the IP address of a sign-up");
     }
 }

@@ -131,7 +131,7 @@ pub async fn account_names(gateway: &Gateway, typed: &str) -> ApiResult<Vec<Stri
 pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, wrong: &str) -> ApiResult<Caller> {
     let Visitor { gateway, base, .. } = visitor;
     gateway.client().on_behalf_of(token.key()).write(op).await.map_err(|error| {
-        if matches!(&error, ClientError::Refused(error) if error.reason().is_some_and(Reason::is_second_factor)) {
+        if matches!(&error, ClientError::Refused(error) if error.reason.is_some_and(Reason::is_second_factor)) {
             let message = "Enter a current code from your authenticator app, or a recovery code. Each works once";
             return oauth_error(MFA_REQUIRED, message);
         }

@@ -11,7 +11,6 @@ use crate::retry::Retry;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::Email;
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
@@ -83,8 +82,10 @@ pub async fn set_address(
 ) -> ApiResult<()> {
     let value = Value::of(&EmailAddress { address, confirmation: Some(typed_code()?) });
     let has_confirmed = client.read(reads::auth::security()).await?.email.is_some_and(|old| old.confirmation.is_none());
-    let is_second = has_confirmed && client.supports(capability::ENTRANCE).await?;
-    ops.push(Operation::set_own(if is_second { Collection::NewEmailAddress } else { Collection::EmailAddress }, value));
+    ops.push(Operation::set_own(
+        if has_confirmed { Collection::NewEmailAddress } else { Collection::EmailAddress },
+        value,
+    ));
     client.write_all(ops).await?;
     let profile = client.profile(None).await?;
     enqueue(gateway, base, Mail::Confirmation(profile.user, profile.name, client.time())).await

@@ -15,7 +15,7 @@ use gaggle_base::limits;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
 use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Stored, Value, reads};
-use gaggle_client::{AckLevel, ClientError, ErrorCode};
+use gaggle_client::{AckLevel, ErrorCode};
 
 /// How long the invite is valid with which a gateway registers an approved account.
 const INVITE_LIFETIME: Duration = Duration::from_secs(600);
@@ -28,10 +28,7 @@ pub async fn is_approval_required(gateway: &Gateway) -> ApiResult<bool> {
 
 /// All sign-ups that await approval, the oldest first.
 pub async fn list(gateway: &Gateway) -> ApiResult<Vec<Stored<SignUp>>> {
-    let mut all = match gateway.client().records::<SignUp>().await {
-        Err(ClientError::Refused(error)) if error.code == ErrorCode::NeedsUpgrade => Vec::new(),
-        all => all?,
-    };
+    let mut all = gateway.client().records::<SignUp>().await?;
     all.sort_by_key(|sign_up| sign_up.written);
     Ok(all)
 }

@@ -108,10 +108,10 @@ async fn issue(
         ("authorization_code" | "client_credentials" | "password", None) => {
             Err(oauth_error("invalid_client", "client_secret is missing"))
         }
-        ("client_credentials", Some(secret)) => {
+        ("client_credentials", Some(_)) => {
             let scopes = app.scope(params.scope.as_deref())?;
             visitor.gateway.rate_limits.app_token(visitor.addr)?;
-            token_response(&app_tokens::issue(&visitor.gateway, app.storage(), &id, &secret).await?, scopes)
+            token_response(&app_tokens::issue(&visitor.gateway, app.storage(), &id).await?, scopes)
         }
         // Another site could guess passwords through a user's browser. Web apps must use `/oauth/authorize`.
         ("password", _) if is_cross_origin(&visitor.headers, &visitor.base) => {

@@ -1,7 +1,6 @@
 //! Lists the site's admins, and their languages.
 
 use crate::locale::Locale;
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::AccountFilter;
@@ -11,8 +10,8 @@ const ADMINS_MAX: u32 = 40;
 
 /// The admins, the newest account first.
 pub(crate) async fn all(operator: &Client) -> Result<Vec<UserId>, ClientError> {
-    let filter = build!(AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() });
-    let query = reads::admin::accounts(filter, build!(TimeRange { limit: ADMINS_MAX, ..TimeRange::default() }));
+    let filter = AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() };
+    let query = reads::admin::accounts(filter, TimeRange { limit: ADMINS_MAX, ..TimeRange::default() });
     Ok(operator.read(query).await?.found.into_iter().map(|(_, admin)| admin.profile.user).collect())
 }
 

@@ -9,7 +9,6 @@
 
 use axum::http::StatusCode;
 
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::state::Gateway;
 use crate::token::secret;
@@ -47,7 +46,7 @@ impl Slots {
     async fn read(self, gateway: &Gateway, id: UserId) -> ApiResult<Option<(Hlc, Value)>> {
         let client = gateway.client();
         let owner = UserId::of(&self.owner(id));
-        Ok(client.read(reads::records::of_account(owner, Collection::AppSlot, RecordKey::Own).or_empty()).await?)
+        Ok(client.read(reads::records::of_account(owner, Collection::AppSlot, RecordKey::Own)).await?)
     }
 
     /// The item with this id, unless another has replaced it.
@@ -71,10 +70,11 @@ impl Slots {
         oldest.ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "Too many apps are registering. Try again"))
     }
 
-    /// Stores an item at every reachable host. Returns `false` before cluster version 10.
-    pub(crate) async fn put(self, gateway: &Gateway, key: PublicKey, text: &str) -> ApiResult<bool> {
+    /// Stores an item at every reachable host.
+    pub(crate) async fn put(self, gateway: &Gateway, key: PublicKey, text: &str) -> ApiResult<()> {
         let op = Operation::set_own(Collection::AppSlot, Value::of(&AppSlot { key, text: text.to_owned() }));
         let client = gateway.client().on_behalf_of(self.owner(UserId::of(&key)));
-        Ok(compat::try_write(&client, op).await?)
+        client.write(op).ack(gaggle_client::AckLevel::All).await?;
+        Ok(())
     }
 }

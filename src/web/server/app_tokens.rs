@@ -5,9 +5,6 @@
 
 use std::net::IpAddr;
 
-use axum::http::StatusCode;
-
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::app_slots::Slots;
 use crate::server::quotas::rate_limits::Principal;
@@ -64,14 +61,12 @@ impl<'a> AppToken<'a> {
     }
 
     pub async fn revoke(&self, gateway: &Gateway, storage: Storage) -> ApiResult<()> {
-        let message = "This token cannot be revoked until every process of the cluster is upgraded. Try again later";
-        let is_stored = store(gateway, storage, self.text, REVOKED).await?;
-        is_stored.then_some(()).ok_or_else(|| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message))
+        store(gateway, storage, self.text, REVOKED).await
     }
 }
 
 /// Issues a token to an app that has proved its client secret.
-pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str, client_secret: &str) -> ApiResult<String> {
+pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str) -> ApiResult<String> {
     let prefix = format!("app.{app}.");
     let (token, _claim) = match storage {
         Storage::Provisional => {
@@ -80,16 +75,17 @@ pub(crate) async fn issue(gateway: &Gateway, storage: Storage, app: &str, client
         }
         Storage::Permanent => (format!("{prefix}{}", secret()?), None),
     };
-    let is_stored = store(gateway, storage, &token, VALID).await?;
-    Ok(if is_stored { token } else { format!("{prefix}{client_secret}") })
+    store(gateway, storage, &token, VALID).await?;
+    Ok(token)
 }
 
-/// Writes the state of a token to every reachable host. Returns `false` if the cluster is too old for that.
-async fn store(gateway: &Gateway, storage: Storage, token: &str, state: &str) -> ApiResult<bool> {
+/// Writes the state of a token to every reachable host.
+async fn store(gateway: &Gateway, storage: Storage, token: &str, state: &str) -> ApiResult<()> {
     if storage == Storage::Provisional {
         return Slots::TOKENS.put(gateway, token_key(token), state).await;
     }
     let op = Operation::set_own(Collection::AppToken, Value::Text(state.parse().map_err(ApiError::internal)?));
     let client = gateway.client().on_behalf_of(token_key(token));
-    Ok(compat::try_write(&client, op).await?)
+    client.write(op).ack(gaggle_client::AckLevel::All).await?;
+    Ok(())
 }

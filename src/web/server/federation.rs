@@ -177,7 +177,7 @@ impl Federation {
         let identity = Arc::new(Identity { base: site.url.into(), url, domain, key: Arc::new(key), actor });
         let rules =
             client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
-        let relays = client.values_if_supported::<Relay>().await?.into();
+        let relays = client.values::<Relay>().await?.into();
         self.loaded.send_replace(Some(Ok(Loaded { identity, relays, rules: Arc::new(Rules(rules.collect())) })));
         Ok(true)
     }

@@ -15,7 +15,7 @@ use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::{FederationSite, SITE_KEY};
 use gaggle_client::v2::former::{Alias, FormerAccount, FormerKey, Takeover};
-use gaggle_client::v2::{Client, if_upgraded, reads};
+use gaggle_client::v2::{Client, reads};
 use gaggle_client::{Alarm, ClientError, LocalStatus};
 use gaggle_federation::signature::SigningKey;
 
@@ -83,7 +83,7 @@ impl Former {
     }
 
     async fn load(&self, client: &Client) -> Result<(), ClientError> {
-        let site = if_upgraded(client.record::<FederationSite>(SITE_KEY).await)?.flatten();
+        let site = client.record::<FederationSite>(SITE_KEY).await?;
         self.update(client, site.as_ref()).await
     }
 

@@ -25,7 +25,7 @@ impl IpBlocks {
     /// Reads the blocks again.
     pub async fn reload(&self, operator: &Client) -> Result<(), ClientError> {
         let _reading = self.reading.lock().await;
-        let mut blocks = operator.values_if_supported::<IpBlock>().await?;
+        let mut blocks = operator.values::<IpBlock>().await?;
         blocks.sort_by_key(|block| std::cmp::Reverse(block.severity));
         *self.known.write().unwrap_or_else(PoisonError::into_inner) = blocks;
         Ok(())

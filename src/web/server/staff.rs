@@ -7,7 +7,6 @@ use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::server::caller::{Caller, User};
 use crate::server::state::Gateway;
@@ -58,7 +57,7 @@ impl Staff {
 
     /// Sends one of [`reads::admin`] for the user.
     pub async fn read<T>(&self, read: reads::Read<T>) -> ApiResult<T> {
-        Ok(compat::read_as_staff(&self.caller.client, read).await?)
+        Ok(self.caller.client.read(read).await?)
     }
 
     /// A client that acts as an operator.

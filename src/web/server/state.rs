@@ -30,7 +30,6 @@ use crate::server::quotas::rate_limits::{Principal, RateLimits};
 use crate::server::quotas::upload_slots::UploadSlots;
 use crate::server::samples::Samples;
 use crate::token::Token;
-use gaggle_base::capability;
 use gaggle_base::id::{ProcessId, PublicKey, UserId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::text::TextLimit;
@@ -161,23 +160,14 @@ impl Gateway {
         }
     }
 
-    /// How long a new post may be. If the cluster does not say its version in time, the primary decides later.
-    pub async fn post_limit(&self) -> TextLimit {
-        match self.may_support(gaggle_base::capability::LONG_TEXTS).await {
-            true => TextLimit::of_site(self.settings.engine.post_chars),
-            false => TextLimit::default(),
-        }
+    /// How long a new post may be.
+    pub fn post_limit(&self) -> TextLimit {
+        TextLimit::of_site(self.settings.engine.post_chars)
     }
 
     /// The most attachments of a new post. Admission allows fewer until every host is upgraded.
     pub fn attachments_max(&self) -> usize {
         self.settings.engine.attachments.unwrap_or(gaggle_base::limits::POST_ATTACHMENTS_MAX)
-    }
-
-    /// Whether the cluster has a capability, or does not say otherwise within a second.
-    pub async fn may_support(&self, capability: u16) -> bool {
-        let asked = Box::pin(self.client.supports(capability));
-        !matches!(tokio::time::timeout(Duration::from_secs(1), asked).await, Ok(Ok(false)))
     }
 
     /// The site's icon and custom emoji, up to a few seconds old.
@@ -215,7 +205,7 @@ impl Gateway {
 
     /// The number of other servers that the site delivers to, up to a few seconds old.
     pub async fn servers(&self) -> usize {
-        let count = async { Ok(Box::pin(self.client.values_if_supported::<ServerStatus>()).await?.len()) };
+        let count = async { Ok(Box::pin(self.client.values::<ServerStatus>()).await?.len()) };
         *self.servers.get(count).await
     }
 
@@ -316,9 +306,7 @@ impl Gateway {
         tracing::trace!("token cache miss");
         let asked = Instant::now();
         let user = Arc::new(Box::pin(client.profile(None)).await.map_err(|error| self.with_contact(error))?);
-        if Box::pin(self.client.supports(capability::ONE_CALL)).await.unwrap_or(false) {
-            self.owners.accept(key, user.user, asked);
-        }
+        self.owners.accept(key, user.user, asked);
         let mut tokens = tokens();
         if tokens.len() >= TOKENS_MAX {
             tokens.clear();

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::admin;
 use crate::site::Site;
 use gaggle_client::v2::Collection;
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::replica::rows::{Table, Walk};
 use gaggle_node::store::Store;
 use gaggle_testkit::http::browser::{Browser, PASSWORD, parameter};
 use gaggle_testkit::processes::App;

@@ -1,6 +1,7 @@
 //! Two-factor authentication on every way of logging in by password.
 
-use gaggle_client::{Client, Identity, WriteOp, stretch_password};
+use gaggle_client::v2::Operation;
+use gaggle_client::{Client, Identity, stretch_password};
 use serde_json::json;
 
 use super::admin;
@@ -50,7 +51,7 @@ async fn no_login_by_password_gets_around_the_second_factor() {
     let options = site.options();
     let client = Client::connect(options.identity(Identity::generate().unwrap())).await.unwrap();
     let proof = stretch_password("lenss", &"bob".parse().unwrap(), PASSWORD).unwrap();
-    let error = client.write(WriteOp::add_device_by_password("bob", proof)).await.unwrap_err();
+    let error = client.write(Operation::add_device_by_password("bob", proof)).await.unwrap_err();
     assert!(error.to_string().contains("two-factor"), "{error}");
 
     assert!((0..40).any(|_| new().log_in("bob", PASSWORD, &code_at(&secret, 100)).status == 429));

@@ -14,7 +14,6 @@ use super::host::DOMAINS;
 use super::options::Fault;
 use super::users::{Community, User};
 use super::world::World;
-use gaggle_base::build;
 use gaggle_client::v2::delivery_model::DeferredPart;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Collection, Operation, TimeRange, key_of, reads};
@@ -114,7 +113,7 @@ fn report(world: &mut World, community: &mut Community) -> Vec<String> {
         flag["id"] = format!("{}/{}", text(&flag["id"]), comment.len()).into();
         flag["content"] = comment.into();
         assert_eq!(deliver(world, &users[BOB], &flag), 202);
-        let newest = build!(TimeRange { limit: 1, ..TimeRange::default() });
+        let newest = TimeRange { limit: 1, ..TimeRange::default() };
         let read = reads::admin::reports(ReportFilter::default(), newest);
         let report = world.at(0, async move |client| client.read(read).await).found.remove(0).1.report;
         (report.comment, report.posts.len())

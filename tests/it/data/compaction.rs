@@ -3,7 +3,7 @@
 use crate::data::released::{start, unpack_into};
 use gaggle_client::Identity;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::replica::rows::{Table, Walk};
 use gaggle_node::store::Store;
 use gaggle_protocol::model::users::access::Totp;
 use gaggle_testkit::http::uploads::upload;

@@ -1,4 +1,4 @@
-//! Markdown and the narrow audiences on real processes: settings without a restart, an older cluster, and the largest post.
+//! Markdown and the narrow audiences on real processes: settings without a restart, and the largest post.
 
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
@@ -9,7 +9,6 @@ use crate::federation::until;
 use gaggle_testkit::http::push::{hasten, list, wait};
 use gaggle_testkit::http::uploads::send_form;
 use gaggle_testkit::processes::app::text;
-use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{App, Cluster, Ups};
 use gaggle_testkit::samples::media as samples;
 
@@ -33,36 +32,6 @@ async fn the_limits_of_posts_change_without_a_restart() {
         assert_eq!(ann.get("/api/v2/instance")["configuration"]["statuses"]["max_media_attachments"], 6);
     }
     assert_eq!(pids().await, before);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_version_16_rejects_each_new_choice_and_keeps_plain_posts() {
-    let mut site = Single::prepare();
-    site.start_with(&["GAGGLE_WIRE=16".to_owned()]).await;
-    block_in_place(|| {
-        let ann = App::register(vec![site.gateway()], "ann");
-        let plain = json!({"status": "*plain*", "content_type": "text/plain", "members_only": false});
-        let post = format!("/api/v1/statuses/{}", text(&ann.call("POST", "/api/v1/statuses", "", &plain)["id"]));
-        let unchanged =
-            json!({"web_visibility": "unlisted", "noindex": false, "source": {"status_content_type": "text/plain"}});
-        ann.call("PATCH", UPDATE, "", &unchanged);
-        for (method, path, body) in [
-            ("POST", "/api/v1/statuses", json!({"status": "new", "content_type": "text/markdown"})),
-            ("POST", "/api/v1/statuses", json!({"status": "new", "members_only": true})),
-            ("PUT", &post, json!({"status": "new", "content_type": "text/markdown"})),
-            ("PATCH", UPDATE, json!({"web_visibility": "none"})),
-            ("PATCH", UPDATE, json!({"noindex": true})),
-            ("PATCH", UPDATE, json!({"source": {"status_content_type": "text/markdown"}})),
-        ] {
-            let (status, error) = ann.ask(method, path, &body.to_string());
-            assert!(status == 422 && error.to_string().contains("upgrade"), "{body}: {status} {error}");
-        }
-        assert_eq!(list(&ann, &format!("accounts/{}/statuses", ann.id)).len(), 1);
-        let limits = &ann.get("/api/v2/instance")["configuration"];
-        assert_eq!(limits["statuses"]["supported_mime_types"], json!(["text/plain"]));
-    });
-    let ended = site.gaggle(&["config", "set", "federation.handle_domain", "example.org"], b"").await;
-    assert!(ended.status != Some(0) && ended.err.contains("upgrade"), "{ended:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::process::Stdio;
 
-use gaggle_client::{PostId, WriteOp};
+use gaggle_client::PostId;
+use gaggle_client::v2::Operation;
 use rustix::process::Signal;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -177,8 +178,8 @@ async fn posts_are_mirrored_once_despite_crashes_of_mirror_database_and_primarie
     let gone = new_request_id();
     let post = PostId { author: ann.client.who_am_i().await.unwrap().user, request: gone.clone() };
     ann.post(gone, "gone").await.unwrap();
-    ann.client.write(WriteOp::delete(post)).await.unwrap();
-    bob.client.leave("ann").await.unwrap();
+    ann.client.write(Operation::delete(post)).await.unwrap();
+    bob.client.unfollow("ann").await.unwrap();
     let last = new_request_id();
     ann.post(last, "last").await.unwrap();
     expected.push("last".to_owned());

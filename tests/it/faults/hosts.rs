@@ -1,7 +1,7 @@
 //! Tests in which one host or the whole cluster fails, and returns with or without its data.
 
 use gaggle_base::id::VersionVector;
-use gaggle_client::{LiveList, ShownPost};
+use gaggle_client::v2::{PostView, StreamKind};
 use rustix::process::Signal;
 use tokio::time::Instant;
 
@@ -204,7 +204,7 @@ async fn readers_resume_after_a_host_restarts_with_an_empty_disk() {
     let carl = User::login(&cluster, "carl").await;
     let former = ann.post(new_request_id(), "one").await.unwrap().accepted.entry.origin;
     ann.post(new_request_id(), "two").await.unwrap();
-    let texts = |posts: Vec<ShownPost>| posts.into_iter().map(|post| post.text).collect::<Vec<_>>();
+    let texts = |posts: Vec<PostView>| posts.into_iter().map(|post| post.text).collect::<Vec<_>>();
     let first = bob.timeline().await.remove(0).cursor;
 
     // Its epochs restart too, while clients remember a later epoch with another primary.
@@ -228,7 +228,7 @@ async fn readers_resume_after_a_host_restarts_with_an_empty_disk() {
     for (since, after) in [(first, 1)].into_iter().chain(cursors.into_iter().zip(1..)) {
         assert_eq!(texts(bob.since(since).await), all[after..]);
     }
-    let mut feed = bob.client.follow(LiveList::Home, bob.timeline().await.pop().unwrap().cursor).await;
+    let mut feed = bob.client.subscribe(StreamKind::Home, bob.timeline().await.pop().unwrap().cursor).await;
     ann.post(new_request_id(), "four").await.unwrap();
     assert_eq!(feed.next().await.unwrap().unwrap().into_post().unwrap().text, "four");
 

@@ -5,8 +5,7 @@ use std::path::Path;
 
 use gaggle_base::id::{Origin, Seq, VersionVector};
 use gaggle_base::limits;
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::service::revision::Revision;
+use gaggle_protocol::model::requests::operation::Operation;
 use tokio::time::{Instant, sleep};
 
 use gaggle_testkit::processes::keeper::Up;
@@ -67,7 +66,7 @@ async fn a_rolled_back_host_loses_no_post_and_a_restore_of_all_hosts_returns_to_
     copy(&data, &image);
     cluster.start_again().await;
     let ann = ann.again_at(&cluster, HOST).await;
-    ann.client.write(WriteOp::Revision(Revision::delete(regretted))).await.unwrap();
+    ann.client.write(Operation::delete(regretted)).await.unwrap();
     cluster.wait_converged(&post(&ann, &["before"]).await).await;
 
     cluster.stop();

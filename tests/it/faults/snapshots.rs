@@ -1,8 +1,11 @@
 //! A snapshot transfer between real processes resumes where it stopped if its sender or its receiver is killed.
 
 use gaggle_base::id::Seq;
-use gaggle_engine::service::commit::{self, Write, WriterMark};
-use gaggle_engine::service::snapshot::Cursor;
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::meta::Cursor;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service;
+use gaggle_engine::service::Write;
 use gaggle_node::store::{LmdbStore, Store};
 use rustix::process::Signal;
 use tokio::time::{Instant, sleep};
@@ -17,7 +20,7 @@ const POSTS: u64 = 30_000;
 /// The position of the snapshot that a store is receiving, and the store's writer.
 fn progress(store: &LmdbStore) -> (Option<Cursor>, Option<WriterMark>) {
     let mut found = (None, None);
-    store.read(&mut |rows| found = (commit::store_state(rows).snapshot, commit::writer(rows))).unwrap();
+    store.read(&mut |rows| found = (service::store_state(rows).snapshot, meta::writer(rows))).unwrap();
     found
 }
 

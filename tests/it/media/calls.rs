@@ -39,8 +39,8 @@ fn log_so_far(site: &Single) -> String {
 }
 
 /// Sends a post, a reply with pictures, a vote and a profile update. Returns their author, and the calls that each took.
-async fn exercise(site: &mut Single, wire: u16) -> (App, Vec<usize>) {
-    site.start_with(&["GAGGLE_LOG=warn,gaggle=trace".to_owned(), format!("GAGGLE_WIRE={wire}")]).await;
+async fn exercise(site: &mut Single) -> (App, Vec<usize>) {
+    site.start_with(&["GAGGLE_LOG=warn,gaggle=trace".to_owned()]).await;
     let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![site.gateway()], name));
     let mut counts = Vec::new();
     let mut send = |app: &App, method, path: &str, key, body: Value| {
@@ -75,7 +75,7 @@ async fn exercise(site: &mut Single, wire: u16) -> (App, Vec<usize>) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_takes_one_call_and_a_rejected_one_changes_nothing() {
     let mut site = Single::prepare();
-    let (ann, counts) = exercise(&mut site, gaggle_engine::wire::VERSION).await;
+    let (ann, counts) = exercise(&mut site).await;
     assert_eq!(counts, [1; 5]);
 
     let media = upload(&ann, &samples::photo())["id"].clone();
@@ -148,18 +148,6 @@ async fn the_writes_of_a_filter_or_a_list_are_one_call_and_a_rejected_one_change
     }
     assert_eq!([ann.get(FILTERS), ann.get(&members)], [json!([small]), json!([])]);
     assert_eq!(site.gaggle(&["export"], b"").await.out, before);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn an_older_primary_gets_the_steps_one_by_one() {
-    let mut site = Single::prepare();
-    let (_, counts) = exercise(&mut site, 8).await;
-    assert!(counts.iter().all(|count| *count > 1), "{counts:?}");
-    for command in ["login cat", "post hello", "follow bob", "block bob", "suspend bob", "profile --delete cat"] {
-        let ended = site.gaggle(&Vec::from_iter(command.split(' ')), b"").await;
-        assert_eq!(ended.status, Some(0), "{command}: {ended:?}");
-        assert!(!command.contains("--delete") || ended.out.contains("and 1 post"), "{ended:?}");
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

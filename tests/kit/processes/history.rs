@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gaggle_base::id::{RequestId, VersionVector};
-use gaggle_client::{ShownPost, Written};
+use gaggle_client::Written;
+use gaggle_client::v2::PostView;
 use tokio::time::Instant;
 
 /// The outcome of a post, as its client saw it.
@@ -66,12 +67,12 @@ impl History {
 
     /// Checks the timeline of a user who follows all authors. It must have every acknowledged post exactly once, in its
     /// author's order, and no unknown post. A post whose author saw an error may or may not be present.
-    pub fn check(&self, shown: &[ShownPost]) -> Result<(), String> {
+    pub fn check(&self, shown: &[PostView]) -> Result<(), String> {
         self.check_with(shown, |_, _| false)
     }
 
     /// Like `check`, for a feed. A feed delivers posts in order of arrival, so they may be reordered across a gap.
-    pub fn check_feed(&self, delivered: &[ShownPost]) -> Result<(), String> {
+    pub fn check_feed(&self, delivered: &[PostView]) -> Result<(), String> {
         self.check_with(delivered, |earlier, later| {
             let author = &self.0[later].author;
             self.0[earlier + 1..=later].iter().any(|record| record.is_after_gap && record.author == *author)
@@ -79,7 +80,7 @@ impl History {
     }
 
     /// `may_come_late(earlier, later)` says whether the records at these two indexes may appear in reverse order.
-    fn check_with(&self, shown: &[ShownPost], may_come_late: impl Fn(usize, usize) -> bool) -> Result<(), String> {
+    fn check_with(&self, shown: &[PostView], may_come_late: impl Fn(usize, usize) -> bool) -> Result<(), String> {
         let posted: BTreeMap<&RequestId, (usize, &Record)> =
             self.0.iter().enumerate().map(|(index, record)| (&record.id, (index, record))).collect();
         let mut seen = BTreeSet::new();
@@ -115,7 +116,7 @@ mod tests {
     use gaggle_base::time::Hlc;
     use gaggle_base::topology::AckLevel;
     use gaggle_client::Timestamp;
-    use gaggle_engine::service::admission::Accepted;
+    use gaggle_protocol::model::requests::accepted::Accepted;
 
     use super::*;
 
@@ -126,19 +127,19 @@ mod tests {
         Record { author, id: id.parse().unwrap(), text, called: now, answered: now, outcome, is_after_gap: false }
     }
 
-    fn shown(author: &str, id: &str) -> ShownPost {
+    fn shown(author: &str, id: &str) -> PostView {
         let origin = Origin { host: "h".parse().unwrap(), incarnation: 1 };
         let timestamp = Timestamp { hlc: Hlc(1), origin };
         let text = format!("says {id}");
         let id = id.parse().unwrap();
-        ShownPost {
+        PostView {
             id,
             author: author.to_owned(),
             timestamp,
             seq: Seq(1),
             text,
             cursor: VersionVector::new(),
-            details: gaggle_engine::service::query::PostDetails::default(),
+            details: gaggle_protocol::model::requests::response::PostDetails::default(),
         }
     }
 

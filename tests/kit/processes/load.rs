@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use gaggle_client::{Notice, Notices, ShownPost};
+use gaggle_client::v2::PostView;
+use gaggle_client::{Notice, Notices};
 use tokio::task::JoinSet;
 use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, sleep};
@@ -139,7 +140,7 @@ pub async fn check_hosts(cluster: &Cluster, history: &History, reader: &User) {
 }
 
 /// Reads until all of a history is shown. A host may be behind for a moment, but never wrong.
-pub async fn wait_shown(history: &History, host: &str, read: impl AsyncFn() -> Vec<ShownPost>) -> Vec<ShownPost> {
+pub async fn wait_shown(history: &History, host: &str, read: impl AsyncFn() -> Vec<PostView>) -> Vec<PostView> {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let shown = read().await;

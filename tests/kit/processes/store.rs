@@ -2,12 +2,14 @@
 
 use gaggle_base::id::{EntryId, Origin, PublicKey, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::service::commit::{EntryBatch, Write, WriteId, WriterMark};
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::Post;
-use gaggle_engine::service::register::Register;
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service::{Write, WriteId};
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_node::store::{LmdbStore, Store, StoreIdentity};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::users::account::Register;
 
 use super::Cluster;
 
@@ -21,7 +23,7 @@ fn entry(origin: Origin, seq: u64, text: &str) -> Entry {
     let key = PublicKey([1; 32]);
     let payload = match seq {
         1 => Payload::Register(Register { key, name: "ann".parse().unwrap() }),
-        _ => Payload::Post(Post::new(text.parse().unwrap())),
+        _ => Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default())),
     };
     Entry {
         id: EntryId { origin, seq: Seq(seq) },
@@ -31,6 +33,8 @@ fn entry(origin: Origin, seq: u64, text: &str) -> Entry {
         request: format!("r{seq:08}-{}", text.bytes().map(u64::from).sum::<u64>()).parse().unwrap(),
         after: VersionVector::new(),
         payload,
+        backdated: None,
+        is_late_act: false,
     }
 }
 
@@ -55,7 +59,7 @@ pub fn fill_log(
     let store = open(cluster, host);
     let mark = WriterMark { process: "W0".parse().unwrap(), pid: std::process::id(), version: 1 };
     let epoch = store.take_epoch(&mark).unwrap().epoch;
-    let entries = (1..=entries).map(|seq| entry(origin, seq, &text(seq)).encode()).collect();
+    let entries = (1..=entries).map(|seq| gaggle_base::convert::encode(&entry(origin, seq, &text(seq)))).collect();
     let mut writes = vec![Write::Batch(EntryBatch { origin, from: Seq(1), entries })];
     writes.extend(last);
     writes.extend((host == origin.host.to_string()).then_some(Write::SetOrigin(origin)));
@@ -70,7 +74,10 @@ pub fn fill_origins(cluster: &Cluster, host: &str, count: usize) {
     let batch = |number: u64| {
         let origin = Origin { host: format!("former-host-{number:04}").parse().unwrap(), incarnation: u32::MAX };
         let entry = Entry { id: EntryId { origin, seq: Seq(1) }, ..entry(origin, number, "old") };
-        (WriteId(number), Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![entry.encode()] }))
+        (
+            WriteId(number),
+            Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![gaggle_base::convert::encode(&entry)] }),
+        )
     };
     store.commit(epoch, Wall(0), (1..).take(count).map(batch).collect()).unwrap();
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use gaggle_base::id::{RequestId, VersionVector};
 use gaggle_base::limits;
-use gaggle_client::{Client, ClientError, ClientOptions, Identity, LiveList, ShownPost, Written};
+use gaggle_client::v2::{PostView, StreamKind};
+use gaggle_client::{Client, ClientError, ClientOptions, Identity, Written};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -74,25 +75,25 @@ impl User {
     }
 
     pub async fn join(&self, name: &str) {
-        self.client.join(name).await.unwrap();
+        self.client.follow(name).await.unwrap();
     }
 
     /// The whole home timeline.
-    pub async fn timeline(&self) -> Vec<ShownPost> {
+    pub async fn timeline(&self) -> Vec<PostView> {
         self.page(None).await.0
     }
 
     /// The posts of the home timeline after `cursor`.
-    pub async fn since(&self, cursor: VersionVector) -> Vec<ShownPost> {
+    pub async fn since(&self, cursor: VersionVector) -> Vec<PostView> {
         self.page(Some(cursor)).await.0
     }
 
     /// The newest posts of one author, oldest first.
-    pub async fn newest_of(&self, author: &str, limit: u32) -> Vec<ShownPost> {
+    pub async fn newest_of(&self, author: &str, limit: u32) -> Vec<PostView> {
         self.client.timeline().of(author).limit(limit).await.unwrap().posts
     }
 
-    async fn page(&self, since: Option<VersionVector>) -> (Vec<ShownPost>, VersionVector) {
+    async fn page(&self, since: Option<VersionVector>) -> (Vec<PostView>, VersionVector) {
         let page = self.client.timeline().limit(limits::TIMELINE_POSTS_MAX).since(since).await.unwrap();
         (page.posts, page.cursor)
     }
@@ -107,7 +108,7 @@ impl User {
 #[derive(Debug)]
 pub struct Watcher {
     pub person: User,
-    shown: mpsc::UnboundedReceiver<ShownPost>,
+    shown: mpsc::UnboundedReceiver<PostView>,
     /// The task that reads the feed. Dropping the watcher aborts it.
     _task: JoinSet<()>,
 }
@@ -118,7 +119,7 @@ impl Watcher {
             person.join(name).await;
         }
         let (_, cursor) = person.page(None).await;
-        let mut feed = person.client.follow(LiveList::Home, cursor).await;
+        let mut feed = person.client.subscribe(StreamKind::Home, cursor).await;
         let (sender, shown) = mpsc::unbounded_channel();
         let mut task = JoinSet::new();
         task.spawn(async move {
@@ -137,7 +138,7 @@ impl Watcher {
 
     /// Collects posts until all of `awaited` have arrived and the feed is silent. Panics on a missing or duplicate
     /// post.
-    pub async fn take(&mut self, awaited: &BTreeSet<RequestId>) -> Vec<ShownPost> {
+    pub async fn take(&mut self, awaited: &BTreeSet<RequestId>) -> Vec<PostView> {
         let mut posts = Vec::new();
         let mut seen = BTreeSet::new();
         loop {

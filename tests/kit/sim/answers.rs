@@ -2,8 +2,8 @@
 
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, SessionToken};
-use gaggle_engine::service::query::Answer;
 use gaggle_engine::wire::client::{Assignment, FeedFrame, Response, ServerFrame};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 use super::history::UserOp;
 use super::people::Call;
@@ -82,7 +82,7 @@ impl World {
                 self.judge(verdict);
                 self.call_done(person);
             }
-            Ok(Response::Answer(answer)) => {
+            Ok(Response::Queried(answer)) => {
                 self.counts.answers += 1;
                 self.history.people[person].token.merge(token);
                 let verdict = self.history.on_answer(person, &call.asked, &answer);
@@ -127,8 +127,8 @@ impl World {
         self.tick_after(person, after);
     }
 
-    fn maybe_begin_feed(&mut self, person: usize, answer: &Answer) {
-        let Answer::Posts { posts, cursor, .. } = answer else { return };
+    fn maybe_begin_feed(&mut self, person: usize, answer: &QueryResponse) {
+        let QueryResponse::Posts { posts, cursor, .. } = answer else { return };
         if self.people[person].wants_feed && self.history.people[person].feed.is_none() {
             self.history.on_feed_begun(person, posts, cursor);
             self.follow(person);
@@ -141,14 +141,14 @@ impl World {
             return self.on_member_frame(person, feed, frame);
         }
         match frame {
-            FeedFrame::Items { items, cursor, token } => {
+            FeedFrame::Events { events: items, cursor, token } => {
                 self.note(|| format!("person{person} is told {} things, up to {cursor:?}", items.len()));
                 self.counts.feed_posts += items.len() as u64;
                 let doing = self.people[person].call.as_ref().map(|call| &call.asked.want);
                 let verdict = self.history.on_items(person, doing, items, &cursor, &token);
                 self.judge(verdict);
             }
-            FeedFrame::Events { .. } => self.fail(format!("person{person}'s version 1 stream delivers {frame:?}")),
+            FeedFrame::Retired(never) => match never {},
             FeedFrame::Ended(refusal) => {
                 self.note(|| format!("person{person}'s feed ends: {refusal:?}"));
                 self.feeds.remove(&feed);

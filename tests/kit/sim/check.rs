@@ -1,15 +1,17 @@
 //! Collects the cluster's state for the checks that follow the faults ([`super::history::end`]).
 
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::Timeline;
 use std::collections::BTreeSet;
 
 use gaggle_base::id::{EntryId, HostId, ProcessId, Seq, UserId};
 use gaggle_base::topology::{Readers, Role};
 use gaggle_engine::mesh::node::Node;
-use gaggle_engine::service::answer;
-use gaggle_engine::service::log_digest;
-use gaggle_engine::service::query::{Answer, Query, Question};
+use gaggle_engine::replica::log_digest;
 use gaggle_engine::social::counts;
 use gaggle_engine::wire::heartbeat::Duty;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 use super::Mutant;
 use super::history::end::{ClusterState, Shown};
@@ -142,17 +144,20 @@ impl World {
         for (index, person) in self.history.people.iter().enumerate() {
             let user = UserId::of(&person.key);
             let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
-            let ask = |question| answer::answer(&rows, &held, Readers::Everybody, &Query { user, question });
-            if let Ok(Answer::WhoAmI { name, registered, .. }) = ask(Question::WhoAmI) {
+            let ask = |query| {
+                gaggle_engine::dispatch::query::QueryRequest::new(user, query, Readers::Everybody, held.clone())
+                    .evaluate(&rows)
+            };
+            if let Ok(QueryResponse::WhoAmI { name, registered, .. }) = ask(Query::WhoAmI) {
                 shown.names.insert(index, (name, registered.folded()));
             }
             // The audit checks the posts of members.
             if self.people[index].member.is_some() {
                 continue;
             }
-            let question = Question::Timeline { of: None.into(), limit, since: None, before: None, after: None };
+            let question = Query::Posts(PostsQuery::newest(Timeline::Home, limit));
             let timeline = ask(question).map(|answer| {
-                let Answer::Posts { posts, .. } = answer else { return Vec::new() };
+                let QueryResponse::Posts { posts, .. } = answer else { return Vec::new() };
                 shown.posts.extend(posts.iter().map(|post| (post.post_id(), (post.text.clone(), post.details.likes))));
                 posts.into_iter().map(|post| post.id).collect()
             });

@@ -3,7 +3,7 @@
 //! compaction, and must still match every host.
 
 use gaggle_client::v2::{Collection, Payload, Record};
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 use gaggle_engine::social::tables::schema::Entry;
 
 use super::settle;

@@ -23,23 +23,23 @@ use gaggle_base::id::{EntryId, Epoch, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::mesh::io::{CommitError, Input, Output};
 use gaggle_engine::replica::keys;
-use gaggle_engine::service::answer;
-use gaggle_engine::service::commit::{self, Committed, StoreDisk, StoreState, Write, WriteId, WriterMark};
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::feed;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::log;
-use gaggle_engine::service::log_digest;
-use gaggle_engine::service::rows::{Rows, Table};
-use gaggle_engine::service::snapshot;
-use gaggle_engine::service::tables::{Changes, Tables, Transaction};
+use gaggle_engine::replica::log_digest;
+use gaggle_engine::replica::memory_tables::{Changes, Tables, Transaction};
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::meta::{StoreDisk, StoreState};
+use gaggle_engine::replica::rows::{Rows, Table};
+use gaggle_engine::service;
+use gaggle_engine::service::{Committed, Write, WriteId};
+use gaggle_engine::social::tables::schema::Entry;
+use gaggle_protocol::model::payload::Payload;
 
 use super::history::privacy::{AnyEntry, HostState};
 use super::history::{Guarantee, SnapshotRows, Verdict, Violation};
 use super::journal::Journal;
 use super::mutants::{Mutant, MutatedRows};
-use super::shape::{AUDIENCES_SINCE, first_version};
 use super::world::{Event, State, World};
+use gaggle_engine::replica::entry;
+use gaggle_engine::replica::payload::Payload as _;
 
 /// The error of an injected sync failure. A process that exits with it does not fail the run.
 pub(crate) const SYNC_FAILED: &str = "a sync failed, as it was told to";
@@ -115,14 +115,9 @@ impl Disk {
         self.store_state.as_ref().map(|store_state| store_state.vector.clone()).unwrap_or_default()
     }
 
-    /// Its cluster version.
-    pub(crate) fn version(&self) -> u16 {
-        self.store_state.as_ref().map_or(0, |store_state| store_state.version)
-    }
-
     /// The newest epoch taken.
     pub(crate) fn epoch(&self) -> Epoch {
-        commit::epoch(&self.tables)
+        meta::epoch(&self.tables)
     }
 
     /// Shows the changes of a transaction to readers.
@@ -242,12 +237,10 @@ impl World {
     }
 
     fn take_epoch(&mut self, host: usize, proc: usize, running: &mut Running) {
-        // The store of a new cluster begins at the first version that its processes have in common.
         let mark = self.procs[proc].mark();
-        let mark = WriterMark { version: mark.version.min(first_version(&self.options)), ..mark };
         let disk = self.disks[host].room();
         let mut rows = Transaction::new(&mut self.disks[host].tables);
-        let store_state = StoreState { disk, ..commit::take_epoch(&mut rows, &mark) };
+        let store_state = StoreState { disk, ..service::take_epoch(&mut rows, &mark) };
         running.changes = rows.undo();
         running.store_state = Some(store_state.clone());
         running.takes = true;
@@ -276,7 +269,7 @@ impl World {
         let writes = self.with_app_mutant(writes, wall);
         let mut rows = Transaction::new(&mut self.disks[host].tables);
         let mut seen = MutatedRows::new(&mut rows, self.options.mutant, self.topology.hosts[host].id);
-        let mut result = commit::commit_in_blocks(&mut seen, fence, wall, &writes, LOG_BLOCK);
+        let mut result = service::commit_in_blocks(&mut seen, fence, wall, &writes, LOG_BLOCK);
         let changes = rows.undo();
         if let Ok(committed) = &mut result {
             committed.store_state.disk = self.disks[host].room();
@@ -302,12 +295,7 @@ impl World {
     fn check_versions(&self, proc: usize, writes: &[(WriteId, Write)]) -> Verdict {
         let known = self.procs[proc].versions.newest;
         let oldest = self.procs.iter().map(|proc| proc.versions.newest).min();
-        let is_new = |bytes: &Vec<u8>| {
-            known < AUDIENCES_SINCE
-                && Entry::decode(bytes).ok().is_none_or(|entry| {
-                    known == 0 && matches!(entry.payload, Payload::Set(_) | Payload::Trim(_) | Payload::Revision(_))
-                })
-        };
+        let is_new = |bytes: &Vec<u8>| entry::decode::<Payload>(bytes).is_ok_and(|entry| entry.payload.since() > known);
         let is_unsupported = |write: &Write| {
             let is_raised = |version: u16| oldest.is_some_and(|oldest| version > oldest);
             matches!(write, Write::Batch(batch) if batch.entries.iter().any(is_new))
@@ -327,7 +315,7 @@ impl World {
         let mut rows = writes.iter().filter_map(|(_, write)| match write {
             Write::Snapshot(part) if part.next.is_some() => Some(SnapshotRows::Some),
             Write::Snapshot(_) => Some(SnapshotRows::Last),
-            Write::Request(_)
+            Write::Barrier
             | Write::Operation(_)
             | Write::Command(_)
             | Write::Batch(_)
@@ -466,14 +454,17 @@ impl World {
                     }
                 }
             }
-            match Entry::decode(bytes) {
+            if super::compaction::is_cutoff(bytes) {
+                self.counts.cutoffs += 1;
+                continue;
+            }
+            match entry::decode(bytes) {
                 Ok(entry) => entries.push(entry),
-                Err(_) if super::compaction::is_cutoff(bytes) => self.counts.cutoffs += 1,
                 Err(error) => self.fail(format!("host {host}: the log holds bytes that are {error}")),
             }
         }
         let is_delete =
-            |entry: &&Entry| matches!(&entry.payload, Payload::Revision(revision) if revision.text.is_none());
+            |entry: &&Entry| matches!(&entry.payload, Payload::Revision(revision) if revision.change.is_delete());
         self.counts.deletes += entries.iter().filter(is_delete).count() as u64;
         let verdict = self.history.on_entries(host, &entries, self.clock);
         self.judge(verdict);
@@ -496,17 +487,17 @@ impl World {
         self.read_as_visitor(host, read);
         self.counts.partial_reads += u64::from(matches!(read, Output::ReadMissed { .. }));
         let rows: &dyn Rows = &self.seen_rows(host);
-        let part = |read, chunk| Input::SnapshotRead { read, chunk, store_state: commit::store_state(rows) };
+        let part = |read, chunk| Input::SnapshotRead { read, chunk, store_state: service::store_state(rows) };
         let input = match read {
             Output::ReadLog { read, after, bytes_max } => {
-                Input::LogRead { read: *read, chunk: log::read_log(rows, after, *bytes_max) }
+                Input::LogRead { read: *read, chunk: service::read_log(rows, after, *bytes_max) }
             }
             Output::ReadStoreState { asker } => {
-                Input::StoreStateRead { asker: *asker, store_state: commit::store_state(rows) }
+                Input::StoreStateRead { asker: *asker, store_state: service::store_state(rows) }
             }
-            Output::ReadSnapshot { read, at, .. } => part(*read, snapshot::read_chunk(rows, at, SNAPSHOT_BYTES)),
+            Output::ReadSnapshot { read, at, .. } => part(*read, service::read_chunk(rows, at, SNAPSHOT_BYTES)),
             Output::ReadMissed { read, at, held, .. } => {
-                part(*read, snapshot::read_missed(rows, at, SNAPSHOT_BYTES, held))
+                part(*read, service::read_missed(rows, at, SNAPSHOT_BYTES, held))
             }
             Output::ReadDigests { read, after } => {
                 Input::DigestsRead { read: *read, digests: log_digest::digests(rows, after) }
@@ -518,26 +509,13 @@ impl World {
             Output::ReadRepair { asker, request } => {
                 Input::RepairRead { asker: *asker, id: request.id, finding: request.evaluate(rows) }
             }
-            Output::Query { client, number, high_watermark, readers, query, .. } => Input::QueryDone {
-                client: *client,
-                number: *number,
-                epoch: commit::epoch(rows),
-                result: self.mutate_result(
-                    high_watermark,
-                    answer::answer(&self.v1_rows(rows), high_watermark, *readers, query),
-                ),
-            },
-            Output::ReadFeeds { read, from, high_watermark, feeds } => {
-                let result = Ok(feed::advance(&self.v1_rows(rows), from, high_watermark, feeds));
-                Input::FeedsRead { read: *read, epoch: commit::epoch(rows), result }
-            }
             Output::Evaluate { client, number, request, .. } => {
-                let result = self.evaluate(rows, request);
-                Input::Evaluated { client: *client, number: *number, epoch: commit::epoch(rows), result }
+                let result = self.mutate_result(&request.high_watermark, self.evaluate(rows, request));
+                Input::Evaluated { client: *client, number: *number, epoch: meta::epoch(rows), result }
             }
             Output::ReadStreams { read, from, high_watermark, streams } => {
                 let result = Ok(self.advance_streams(rows, from, high_watermark, streams));
-                Input::StreamsRead { read: *read, epoch: commit::epoch(rows), result }
+                Input::StreamsRead { read: *read, epoch: meta::epoch(rows), result }
             }
             Output::ReadLiveStreams { read, step } => self.read_live_streams((proc, life), *read, step),
             Output::Send { .. }

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use gaggle_engine::service::rows::{Changed, Rows, RowsVersion, Table, Walk};
+use gaggle_engine::replica::rows::{Changed, Rows, RowsVersion, Table, Walk};
 
 /// The journal's length. It is short, so that runs also cover readers that fall behind it.
 const COMMITS_KEPT: usize = 16;
@@ -70,7 +70,7 @@ impl<R: Rows> Rows for Journaled<'_, R> {
 
 #[cfg(test)]
 mod tests {
-    use gaggle_engine::service::tables::Tables;
+    use gaggle_engine::replica::memory_tables::Tables;
 
     use super::*;
 

@@ -3,9 +3,10 @@
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{FeedId, UserId, VersionVector};
 use gaggle_client::v2::{Collection, PostView, Query, QueryResponse, StreamEvent, StreamKind};
-use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::feed::{self, StreamStep, StreamSubscription};
-use gaggle_engine::service::rows::{Rows, Table, Walk};
+use gaggle_engine::dispatch::query::QueryRequest;
+use gaggle_engine::replica::rows::{Rows, Table, Walk};
+use gaggle_engine::social::timelines::streams;
+use gaggle_engine::social::timelines::streams::{StreamStep, StreamSubscription};
 
 use super::Mutant;
 use super::world::World;
@@ -23,8 +24,8 @@ pub enum Leak {
     StaleFollow,
     /// Every stream gets every delete.
     DeletesToEverybody,
-    /// Version 1 reads ignore the extension of a post's row, which holds its audience.
-    OldClientsGetAll,
+    /// Reads ignore the extension of a post's row, which holds its audience.
+    IgnoresAudiences,
     /// A reply always names its parent.
     NamesTheParent,
     /// A profile counts the posts that its owner may know of.
@@ -46,7 +47,7 @@ impl Leak {
             Self::IgnoresLocks => "ignores-locks",
             Self::StaleFollow => "stale-follow",
             Self::DeletesToEverybody => "deletes-to-everybody",
-            Self::OldClientsGetAll => "old-clients-get-all",
+            Self::IgnoresAudiences => "ignores-audiences",
             Self::NamesTheParent => "names-the-parent",
             Self::CountsHiddenPosts => "counts-hidden-posts",
             Self::CountsHiddenReplies => "counts-hidden-replies",
@@ -74,7 +75,7 @@ impl Leaky<'_> {
             let at = if table == Table::Settings { size_of::<UserId>() } else { 0 };
             matches!(table, Table::Settings | Table::SettingsBySubject) && key.get(at) == Some(&(collection as u8))
         };
-        if leak == Leak::OldClientsGetAll && table == Table::Posts {
+        if leak == Leak::IgnoresAudiences && table == Table::Posts {
             return Some(
                 &value[..value.windows(AUDIENCE.len()).rposition(|bytes| bytes == AUDIENCE).unwrap_or(value.len())],
             );
@@ -116,16 +117,11 @@ impl World {
         if let Some(Mutant::Leak(leak)) = self.options.mutant { Some(leak) } else { None }
     }
 
-    /// The rows for a version 1 read. Only one mutant changes them, so that version 2 reads must find the others.
-    pub(crate) fn v1_rows<'a>(&self, rows: &'a dyn Rows) -> Leaky<'a> {
-        Leaky { rows, leak: self.leak().filter(|leak| *leak == Leak::OldClientsGetAll) }
+    fn leaky_rows<'a>(&self, rows: &'a dyn Rows) -> Leaky<'a> {
+        Leaky { rows, leak: self.leak() }
     }
 
-    fn v2_rows<'a>(&self, rows: &'a dyn Rows) -> Leaky<'a> {
-        Leaky { rows, leak: self.leak().filter(|leak| *leak != Leak::OldClientsGetAll) }
-    }
-
-    /// Evaluates a version 2 query, as the run's mutant does.
+    /// Evaluates a query, as the run's mutant does.
     pub(crate) fn evaluate(&self, rows: &dyn Rows, request: &QueryRequest) -> Result<QueryResponse, Refusal> {
         let Some(leak) = self.leak() else { return request.evaluate(rows) };
         let members = &self.history.privacy.members;
@@ -136,7 +132,7 @@ impl World {
             (_, _) => None,
         };
         request.key = instead.copied().unwrap_or(request.key);
-        let mut response = request.evaluate(&self.v2_rows(rows))?;
+        let mut response = request.evaluate(&self.leaky_rows(rows))?;
         if let QueryResponse::Posts { posts, .. } = &mut response {
             posts.iter_mut().for_each(|post| self.add_details(leak, post));
         }
@@ -153,7 +149,7 @@ impl World {
         post.details.replies += u32::from(leak == Leak::CountsHiddenReplies && has_hidden_reply());
     }
 
-    /// Advances version 2 streams, as the run's mutant does.
+    /// Advances streams, as the run's mutant does.
     pub(crate) fn advance_streams(
         &self,
         rows: &dyn Rows,
@@ -161,8 +157,8 @@ impl World {
         high_watermark: &VersionVector,
         streams: &[StreamSubscription],
     ) -> (Vec<StreamStep>, VersionVector) {
-        let Some(leak) = self.leak() else { return feed::advance_streams(rows, from, high_watermark, streams) };
-        let advance = |streams: &[_]| feed::advance_streams(&self.v2_rows(rows), from, high_watermark, streams);
+        let Some(leak) = self.leak() else { return streams::advance_streams(rows, from, high_watermark, streams) };
+        let advance = |streams: &[_]| streams::advance_streams(&self.leaky_rows(rows), from, high_watermark, streams);
         let members = &self.history.privacy.members;
         let on_behalf_of = |user: UserId, stream: &StreamSubscription| {
             let mut stream = stream.clone();

@@ -12,14 +12,14 @@ use std::ops::{Deref, DerefMut};
 use gaggle_base::id::{HostId, Origin, PostText, RequestId, Seq, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_engine::replica::repair::Finding;
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::{Post, Presentation};
-use gaggle_engine::service::query::{Answer, QueryResult};
-use gaggle_engine::service::rows::{Rows, RowsMut, Table, Walk};
+use gaggle_engine::replica::rows::{Rows, RowsMut, Table, Walk};
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_engine::wire::heartbeat::Duty;
 use gaggle_engine::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_engine::wire::repair::RepairMessage;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::{Post, Presentation};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 use super::apps::AppBug;
 use super::failures::rollbacks::Accident;
@@ -126,7 +126,7 @@ impl Mutant {
         Self::Leak(Leak::IgnoresLocks),
         Self::Leak(Leak::StaleFollow),
         Self::Leak(Leak::DeletesToEverybody),
-        Self::Leak(Leak::OldClientsGetAll),
+        Self::Leak(Leak::IgnoresAudiences),
         Self::Leak(Leak::NamesTheParent),
         Self::Leak(Leak::CountsHiddenPosts),
         Self::Leak(Leak::CountsHiddenReplies),
@@ -245,8 +245,10 @@ impl World {
             && let PeerMessage::FromSender { message: SenderMessage::Batch { batches, .. }, .. } = &mut message
         {
             for bytes in batches.iter_mut().flat_map(|batch| &mut batch.entries) {
-                if let Ok(entry) = Entry::decode(bytes) {
-                    *bytes = Entry { after: VersionVector::new(), ..entry }.encode();
+                if let Ok(entry) =
+                    gaggle_engine::replica::entry::decode::<gaggle_protocol::model::payload::Payload>(bytes)
+                {
+                    *bytes = gaggle_base::convert::encode(&Entry { after: VersionVector::new(), ..entry });
                 }
             }
         }
@@ -256,10 +258,12 @@ impl World {
         {
             let own = batches.iter_mut().filter(|batch| batch.origin.host == self.topology.hosts[0].id);
             for bytes in own.flat_map(|batch| &mut batch.entries) {
-                if let Ok(mut entry) = Entry::decode(bytes) {
+                if let Ok(mut entry) =
+                    gaggle_engine::replica::entry::decode::<gaggle_protocol::model::payload::Payload>(bytes)
+                {
                     // An entry implicitly depends on its predecessor, so stating that changes only the bytes.
                     entry.after.set(entry.id.origin, Seq(entry.id.seq.0 - 1));
-                    *bytes = entry.encode();
+                    *bytes = gaggle_base::convert::encode(&entry);
                 }
             }
         }
@@ -304,9 +308,13 @@ impl World {
     }
 
     /// Applies the run's mutant to a query's result. `shown` is the high watermark of the read.
-    pub(crate) fn mutate_result(&self, shown: &VersionVector, mut result: QueryResult) -> QueryResult {
+    pub(crate) fn mutate_result(
+        &self,
+        shown: &VersionVector,
+        mut result: Result<QueryResponse, gaggle_base::error::Refusal>,
+    ) -> Result<QueryResponse, gaggle_base::error::Refusal> {
         if self.is(Mutant::PassesOver)
-            && let Ok(Answer::Posts { cursor, .. }) = &mut result
+            && let Ok(QueryResponse::Posts { cursor, .. }) = &mut result
         {
             cursor.merge(shown);
         }
@@ -337,7 +345,7 @@ fn deleted(value: &[u8]) -> Option<RequestRow> {
 
 /// Encodes the row as if the post had not been deleted. The text is a placeholder, which the late edit replaces.
 fn undeleted((kind, subject, entries, _, _): RequestRow) -> Vec<u8> {
-    let payload = Payload::Post(Post::new("deleted".parse().unwrap()));
+    let payload = Payload::Post(Post::from_parts("deleted".parse().unwrap(), Default::default()));
     let row: RequestRow = (kind, subject, entries, Vec::new(), Some(payload));
     gaggle_base::convert::encode(&row)
 }

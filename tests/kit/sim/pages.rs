@@ -3,8 +3,10 @@
 //!
 //! These choices have their own random streams, so they do not change a seed's other choices.
 
-use gaggle_engine::service::query::Question;
 use gaggle_engine::wire::client::RequestBody;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::query::Timeline;
 
 use super::dice::SeededRng;
 use super::history::{PAGE_POSTS, UserOp, Walk};
@@ -49,5 +51,12 @@ impl World {
 /// The request for a page of an author's posts after the cursor `since`.
 pub(crate) fn request(name: String, since: gaggle_base::id::VersionVector) -> RequestBody {
     let limit = u32::try_from(PAGE_POSTS).unwrap_or(u32::MAX);
-    RequestBody::Ask(Question::Timeline { of: Some(name).into(), limit, since: Some(since), before: None, after: None })
+    RequestBody::Query(Query::Posts(PostsQuery {
+        of: Timeline::By(name),
+        limit,
+        since: Some(since),
+        before: None,
+        after: None,
+        floor: None,
+    }))
 }

@@ -6,16 +6,20 @@
 //! [`super::answers`] handles the responses. The checker ([`super::history`]) keeps what each user has written and
 //! seen.
 
+use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::Timeline;
 use std::net::Ipv4Addr;
 
 use gaggle_base::id::{ClientId, FeedId, ProcessId, PublicKey, RequestId, SessionToken, UserId};
 use gaggle_base::topology::AckLevel;
 use gaggle_engine::mesh::io::{Input, Rank};
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::service::post::{Post, PostId};
-use gaggle_engine::service::query::{ListPart, LiveList, Question};
-use gaggle_engine::service::set::{Setting, Value};
 use gaggle_engine::wire::client::{FeedFrame, Request, RequestBody, ServerFrame};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{ListPart, Query, StreamKind};
 
 use super::dice::SeededRng;
 use super::history::{self, CallFacts, UserOp};
@@ -210,7 +214,6 @@ impl World {
             return;
         }
         let want = if self.history.people[person].registered { self.draw_op(person) } else { UserOp::Register };
-        let want = if self.is_known_yet(&want) { want } else { UserOp::Timeline };
         let millis = self.now_of_person() / 1_000;
         let mut random = [0; 10];
         random[..8].copy_from_slice(&self.people[person].dice.number().to_le_bytes());
@@ -395,37 +398,38 @@ impl World {
     fn body(&mut self, person: usize, want: UserOp, id: RequestId, ack: Option<AckLevel>) -> RequestBody {
         let name = |person: usize| self.history.people[person].name.clone();
         let op = match want {
-            UserOp::Register => WriteOp::register(name(person).parse().unwrap()),
+            UserOp::Register => Operation::register(name(person).parse().unwrap()),
             UserOp::Post { text } => {
                 // Only a reply to the user's own post sets `reply_to`, so that all who see it also see its parent.
                 // Other replies name their parent only in their text.
                 let parent = history::parent_of(&text).map(|parent| self.post_id(&parent));
                 let reply_to = parent.filter(|parent| parent.author == self.user(person));
-                WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None })
+                Operation::Post(NewPost { reply_to, presentation: None, ..NewPost::new(text.parse().unwrap()) })
             }
-            UserOp::Like(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::On),
-            UserOp::Unlike(post) => WriteOp::set_post(Setting::Like, self.post_id(&post), Value::Off),
-            UserOp::Edit { post, text } => WriteOp::edit(self.post_id(&post), text.parse().unwrap()),
-            UserOp::Delete(post) => WriteOp::delete(self.post_id(&post)),
-            UserOp::Join(whom) => WriteOp::join(name(whom)),
-            UserOp::Leave(whom) => WriteOp::leave(name(whom)),
+            UserOp::Like(post) => Operation::set_post(Collection::Like, self.post_id(&post), Value::On),
+            UserOp::Unlike(post) => Operation::set_post(Collection::Like, self.post_id(&post), Value::Off),
+            UserOp::Edit { post, text } => Operation::edit(self.post_id(&post), text.parse().unwrap()),
+            UserOp::Delete(post) => Operation::delete(self.post_id(&post)),
+            UserOp::Join(whom) => Operation::follow(name(whom)),
+            UserOp::Leave(whom) => Operation::unfollow(name(whom)),
             UserOp::Timeline => {
                 let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
-                return RequestBody::Ask(Question::Timeline {
-                    of: None.into(),
+                return RequestBody::Query(Query::Posts(PostsQuery {
+                    of: Timeline::Home,
                     limit,
                     since: None,
                     before: None,
                     after: None,
-                });
+                    floor: None,
+                }));
             }
             UserOp::Member => return self.member_body(person),
             UserOp::Page { of, since } => return pages::request(name(of), since),
             UserOp::Users => {
-                return RequestBody::Ask(Question::List { part: ListPart::Users, after: String::new() });
+                return RequestBody::Query(Query::Names { part: ListPart::Users, after: String::new() });
             }
         };
-        RequestBody::Write { id, op, ack }
+        RequestBody::Execute { id, op, ack }
     }
 
     /// A node sends a frame to a user or a gateway.
@@ -480,7 +484,14 @@ impl World {
         }
         self.people[person].feed_open = Some(feed);
         self.feeds.insert(feed, (conn, person));
-        self.send_on_conn(conn, |client| Input::FeedOpened { client, feed, list: LiveList::Home.into(), token, since });
+        self.send_on_conn(conn, |client| Input::StreamOpened {
+            client,
+            feed,
+            key: None,
+            kind: StreamKind::Home,
+            token,
+            since,
+        });
     }
 
     /// Connects a user to its assigned primary, sends the pending call, and reopens its streams.

@@ -8,7 +8,7 @@ use gaggle_base::time::ClockBounds;
 use gaggle_base::topology::EngineSettings;
 use gaggle_engine::mesh::io::Input;
 use gaggle_engine::mesh::node::{Node, NodeConfig};
-use gaggle_engine::service::commit;
+use gaggle_engine::service;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::heartbeat::Life;
 
@@ -46,11 +46,11 @@ impl World {
         let topology = self.topology.clone();
         let topology_hash = self.topology.hash();
         process.topology = topology_hash;
-        let newest = commit::store_state(&self.seen_rows(host)).hlc;
+        let newest = service::store_state(&self.seen_rows(host)).hlc;
         let config = NodeConfig { topology, topology_hash, me, boot_id, pid, seed, versions, block: LOG_BLOCK, newest };
         let now = self.now(proc);
         let mut node = Node::new(config, now);
-        let settings = gaggle_base::build!(EngineSettings { post_chars: Some(10_000), ..EngineSettings::default() });
+        let settings = EngineSettings { post_chars: Some(10_000), ..EngineSettings::default() };
         node.handle_input(now, Input::Settings(settings), &mut Default::default());
         self.procs[proc].node = Some(node);
         self.note(|| format!("{me} starts"));

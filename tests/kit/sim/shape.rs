@@ -137,9 +137,6 @@ pub(crate) fn has_apps(options: &Options) -> bool {
     options.apps || options.mutant.map_or_else(is_drawn, |mutant| matches!(mutant, Mutant::App(_)))
 }
 
-/// The version since which posts have audiences, and clients can use the version 2 protocol.
-pub(crate) const AUDIENCES_SINCE: u16 = 4;
-
 /// The random stream that decides which wire versions the processes support.
 const WIRES: u64 = u64::MAX - 1;
 
@@ -150,9 +147,6 @@ pub(crate) fn first_version(options: &Options) -> u16 {
         && options.scenario != Scenario::Compaction
         && options.scenario != Scenario::Accidents
         && !has_apps(options);
-    if is_upgraded && members(options) > 0 && dice.chance(500) {
-        return AUDIENCES_SINCE - 1;
-    }
     if options.scenario == Scenario::Week || is_upgraded {
         gaggle_engine::wire::VERSION_OLDEST
     } else {

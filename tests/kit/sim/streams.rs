@@ -7,8 +7,8 @@ use super::members::ReadFor;
 use super::world::World;
 use gaggle_base::id::Epoch;
 use gaggle_engine::mesh::io::{Input, ReadId};
-use gaggle_engine::service::commit;
-use gaggle_engine::service::feed::{LiveRead, StreamIndex};
+use gaggle_engine::replica::meta;
+use gaggle_engine::social::timelines::streams::{LiveRead, StreamIndex};
 
 /// The indexes by process, life and epoch. The epoch is part of the key because a simulated read, unlike a real one,
 /// can overtake a read of an earlier epoch.
@@ -20,7 +20,7 @@ impl World {
         let key = (proc, life, step.epoch);
         let mut index = self.stream_indexes.remove(&key).unwrap_or_default();
         let rows = Journaled(self.seen_rows(host), &self.disks[host].journal);
-        let epoch = commit::epoch(&rows);
+        let epoch = meta::epoch(&rows);
         let mut result = index.advance(&rows, step);
         if self.leak().is_some() {
             let streams: Vec<_> = index.streams().cloned().collect();

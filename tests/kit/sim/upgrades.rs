@@ -1,7 +1,7 @@
 //! Rolling upgrades: an operator restarts one process after the other with the current release.
 //!
-//! Without one, a process is upgraded only by chance when it restarts, and few clusters that begin at an older version
-//! reach the current one. Members can write restricted posts only then.
+//! Without one, a process is upgraded only by chance when it restarts, and few clusters that begin at the last release reach
+//! the current version. Members can write some posts only then.
 
 use super::dice::SeededRng;
 use super::faults::{Fault, Kind};

@@ -11,10 +11,10 @@ use gaggle_base::limits;
 use gaggle_base::topology::PostsKept;
 use gaggle_engine::mesh::io::Input;
 use gaggle_engine::mesh::node::Node;
-use gaggle_engine::wire::{self, heartbeat::Duty};
+use gaggle_engine::wire::heartbeat::Duty;
 
 use super::faults::Undo;
-use super::history::{Guarantee, UserOp, Violation};
+use super::history::{Guarantee, Violation};
 use super::people::Memory;
 use super::world::{Proc, State, World};
 use super::{Options, Scenario, Shape, seconds};
@@ -182,9 +182,6 @@ impl World {
         let ended = self.clock;
         let healthy_after = self.time_until_healthy();
         self.history.sound_since = Some(self.clock);
-        if case == Case::Upgrade {
-            self.history.first_version = wire::VERSION;
-        }
         if self.counts.missing > 0 {
             let what = format!("{}: entries that users had seen were reported missing", case.name());
             self.judge(Err(Violation { promise: Guarantee::P8, what }));
@@ -283,15 +280,6 @@ impl World {
             }
             Case::Cut | Case::Reboot | Case::Replaced => {}
         }
-    }
-
-    /// Whether users may use an operation yet. In the week, newer operations wait for the cluster's upgrade.
-    pub(crate) fn is_known_yet(&self, want: &UserOp) -> bool {
-        let is_old = matches!(
-            want,
-            UserOp::Register | UserOp::Post { .. } | UserOp::Timeline | UserOp::Page { .. } | UserOp::Users
-        );
-        is_old || self.options.scenario != Scenario::Week || self.history.first_version > wire::VERSION_OLDEST
     }
 
     /// Runs for `micros`. Users are busy at the start and at the end, and nearly idle in between.

@@ -12,7 +12,7 @@ use gaggle_base::time::{ClockBounds, Now, Wall};
 use gaggle_base::topology::Topology;
 use gaggle_engine::mesh::io::{Input, Output, Outputs};
 use gaggle_engine::mesh::node::Node;
-use gaggle_engine::service::commit::WriterMark;
+use gaggle_engine::replica::meta::WriterMark;
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{FeedFrame, ServerFrame};
 use gaggle_engine::wire::peer::PeerMessage;
@@ -31,7 +31,7 @@ use super::members::ReadFor;
 use super::network::{Datagram, Link};
 use super::people::{Conn, User};
 use super::queue::Queue;
-use super::shape::{Logs, first_version};
+use super::shape::Logs;
 use super::{Mutant, Options, Scenario};
 
 /// The most timeouts that one process may handle in a millisecond. More means that its timer spins.
@@ -229,7 +229,6 @@ impl World {
         let faults = Faults::draw(&options, &topology);
         let load = Load::draw(&options);
         let calls_until = options.calls_until;
-        let first_version = first_version(&options);
         let mut procs = Vec::new();
         for (host, spec) in topology.hosts.iter().enumerate() {
             procs.extend(spec.processes.iter().map(|process| Proc::new(process.id, host)));
@@ -255,7 +254,7 @@ impl World {
             feeds: BTreeMap::new(),
             holdings: BTreeMap::new(),
             stream_indexes: BTreeMap::new(),
-            history: History { hosts, first_version, ..History::default() },
+            history: History { hosts, ..History::default() },
             backup: None,
             damage: None,
             faults,
@@ -538,9 +537,7 @@ impl World {
             | Output::ReadDigests { .. }
             | Output::CompareDigests { .. }
             | Output::ReadRepair { .. }
-            | Output::Query { .. }
             | Output::Evaluate { .. }
-            | Output::ReadFeeds { .. }
             | Output::ReadLiveStreams { .. }
             | Output::ReadStreams { .. } => {
                 let slow = self.disks[self.procs[proc].host].read_slowness.max(1);

@@ -90,11 +90,9 @@ struct ForceOption {
 
 /// Parses `90s`, `15m`, `1h` or `2d`.
 fn lifetime(text: &str) -> Result<Duration, &'static str> {
-    let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', DAY.as_secs())];
-    let seconds = |(suffix, unit): (char, u64)| text.strip_suffix(suffix)?.parse::<u64>().ok()?.checked_mul(unit);
-    let lifetime = units.into_iter().find_map(seconds).map(Duration::from_secs);
+    let lifetime = gaggle_base::convert::duration(text);
     lifetime
-        .filter(|lifetime| !lifetime.is_zero() && *lifetime <= DAY * LIFETIME_DAYS_MAX)
+        .filter(|lifetime| lifetime.as_secs() > 0 && *lifetime <= DAY * LIFETIME_DAYS_MAX)
         .ok_or("must be a time from 1s to 7d, such as 15m or 1h")
 }
 
@@ -123,9 +121,7 @@ fn with_hosts(
     file: &TopologyFile,
     command: impl AsyncFnOnce(&mut Hosts<'_>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    as_operator(context, async move |session| {
-        command(&mut Hosts::read(session.client(), file, context.options.timeout).await?).await
-    })
+    as_operator(context, async move |session| command(&mut Hosts::read(session.client(), file).await?).await)
 }
 
 async fn set_address(context: &Context, file: &TopologyFile, new: NewAddress) -> Result<(), Failure> {

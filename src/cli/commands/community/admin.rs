@@ -7,7 +7,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::runner::{CliCommand, as_operator};
 use crate::session::Session;
-use gaggle_base::build;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView};
 use gaggle_client::v2::{Role, TimeRange, reads};
 
@@ -69,9 +68,9 @@ async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), 
 }
 
 async fn list(session: &Session) -> Result<(), Failure> {
-    let filter = build!(AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() });
+    let filter = AccountFilter { roles: Some(vec![Role::Moderator, Role::Admin]), ..AccountFilter::default() };
     let output = session.output();
-    let mut range = build!(TimeRange { limit: u32::MAX, ..TimeRange::default() });
+    let mut range = TimeRange { limit: u32::MAX, ..TimeRange::default() };
     loop {
         let query = reads::admin::accounts(filter.clone(), range);
         let page = session.client().read(query).await?;

@@ -166,5 +166,5 @@ async fn picture(context: &Context, path: &Path, purpose: Purpose) -> Result<Att
         Some(preview) => Some(store(&topology, &finished.preview(), preview.format.content_type(), output).await?),
         None => None,
     };
-    Ok(Attachment::new(MediaFiles::from_parts(MediaId::new(random_bytes()?), original, preview)))
+    Ok(Attachment::new(MediaFiles { id: MediaId::new(random_bytes()?), original, preview }))
 }

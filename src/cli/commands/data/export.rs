@@ -41,7 +41,7 @@ impl CliCommand for Export {
             || Failure::usage("invalid cursor").hint("pass the 'cursor' field of the last line that you have");
         let since = self.since.as_deref().map(|text| convert::from_text(text).ok_or_else(invalid)).transpose()?;
         let until = if self.follow { Until::Interrupted } else { Until::CaughtUp };
-        let scope = if self.no_private_posts { Scope::Unrestricted } else { Scope::All };
+        let scope = if self.no_private_posts { Scope::Public } else { Scope::All };
         let media = self.media.map(|folder| context.media_folder(folder)).transpose()?;
         as_operator(context, async |session| {
             let mut exporter =

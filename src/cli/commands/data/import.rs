@@ -16,7 +16,7 @@ use crate::output::{Output, read_or_not};
 use crate::runner::{CliCommand, as_operator, as_person};
 use gaggle_archive::{ListKind, Options};
 use gaggle_client::v2::Visibility;
-use gaggle_ops::import::{Importer, KeptTimes, Summary};
+use gaggle_ops::import::{Importer, Summary};
 
 /// Import your Mastodon or Twitter archive, a CSV list, or a cluster's export
 #[derive(Debug, Args)]
@@ -86,15 +86,6 @@ fn print(output: Output, summary: &Summary) -> Result<(), Failure> {
     if *absent_files > 0 {
         let next = "export them with --media FOLDER, and import again with the same option";
         output.notice("missing-media", &format!("{absent_files} media files were not imported: {next}"));
-    }
-    let undated = match summary.kept_times {
-        KeptTimes::Unknown | KeptTimes::All => None,
-        KeptTimes::Posts => Some("all lines but the posts"),
-        KeptTimes::None => Some("the posts and all other lines"),
-    };
-    if let Some(lines) = undated {
-        let message = format!("{lines} have the time of the import, because some processes run an older release");
-        output.notice("times-not-kept", &message);
     }
     let next = "keep the file, and import it again when `gaggle status` reports healthy";
     if *under_replicated_files > 0 {

@@ -91,11 +91,11 @@ impl ThroughGateway<'_> {
     }
 }
 
-fn upload_error(Failure { kind, message, .. }: Failure, file: &Path) -> UploadError {
+fn upload_error(Failure { kind, message, reason, .. }: Failure, file: &Path) -> UploadError {
     // The name of a temporary file means nothing to the user.
     let message = message.trim_start_matches(&format!("{}: ", file.display())).to_owned();
     if kind == Kind::Refused(ErrorCode::BadRequest) {
-        UploadError::unprocessable(message)
+        UploadError::unprocessable(reason, message)
     } else if kind == Kind::Unreachable {
         UploadError::Later(message)
     } else {

@@ -341,7 +341,7 @@ impl Prompt<'_> {
                 self.is_unseen = true;
                 self.shown.extend(notification.post);
             }
-            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } | _ => {}
+            StreamEvent::Deleted { .. } | StreamEvent::Gone { .. } => {}
         }
         effects
     }

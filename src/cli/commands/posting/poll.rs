@@ -7,7 +7,6 @@ use crate::failure::Failure;
 use crate::options::RequestOptions;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use gaggle_base::build;
 use gaggle_client::v2::{NewPost, Operation, Poll, Timeline};
 
 /// Publish a post with a poll
@@ -45,15 +44,12 @@ fn seconds(text: &str) -> Result<u32, &'static str> {
 
 impl UserCommand for NewPoll {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let poll = build!(Poll {
-            multiple: self.multiple,
-            hide_totals: self.hide_totals,
-            ..Poll::new(&self.options, self.duration)
-        });
+        let poll =
+            Poll { multiple: self.multiple, hide_totals: self.hide_totals, ..Poll::new(&self.options, self.duration) };
         poll.check().map_err(|problem| Failure::usage(problem.to_owned()))?;
         let visibility = self.audience.visibility;
         let id = self.request.id(session.client());
-        let post = build!(NewPost { poll: Some(Box::new(poll)), visibility, ..self.labels.before(&self.text)? });
+        let post = NewPost { poll: Some(Box::new(poll)), visibility, ..self.labels.before(&self.text)? };
         post::publish(session, id, post).await
     }
 }

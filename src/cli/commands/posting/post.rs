@@ -24,7 +24,6 @@ use crate::runner::{CliCommand, UserCommand, as_person};
 use crate::session::gateway::Uploader;
 use crate::session::{Acknowledged, Session};
 use crate::tasks::print_aside;
-use gaggle_base::build;
 use gaggle_base::convert::text::BYTE_ORDER_MARK;
 use gaggle_base::id::{Language, RequestId};
 use gaggle_base::topology::AckLevel;
@@ -100,12 +99,12 @@ struct Flags {
 impl Flags {
     /// A post with this text.
     fn post(&self, text: gaggle_base::id::PostText) -> NewPost {
-        build!(NewPost {
+        NewPost {
             local_only: self.members_only.then_some(true),
             members_only: self.members_only.then_some(true),
             is_markdown: self.markdown.then_some(true),
             ..NewPost::new(text)
-        })
+        }
     }
 }
 
@@ -119,7 +118,7 @@ impl Labels {
         let (text, warning) = post_texts(text, self.warning.as_deref().unwrap_or_default(), attachments)?;
         let presentation = Presentation { warning, language: self.language.clone(), ..Presentation::default() };
         let presentation = Some(presentation).filter(|presentation| *presentation != Presentation::default());
-        Ok(build!(NewPost { presentation: presentation.map(Box::new), ..self.flags.post(text) }))
+        Ok(NewPost { presentation: presentation.map(Box::new), ..self.flags.post(text) })
     }
 }
 
@@ -139,7 +138,7 @@ pub(crate) struct PostText {
 
 impl UserCommand for PostText {
     async fn run_in(self, session: &Session) -> Result<(), Failure> {
-        let post = build!(NewPost { visibility: self.audience.visibility, ..self.flags.post(post_text(&self.text)?) });
+        let post = NewPost { visibility: self.audience.visibility, ..self.flags.post(post_text(&self.text)?) };
         post_one(session, self.request.id(session.client()), Operation::Post(post), None).await
     }
 }
@@ -237,7 +236,7 @@ struct Sent {
 
 impl Post {
     fn operation(&self, text: &str) -> Result<Operation, Failure> {
-        Ok(Operation::Post(build!(NewPost { visibility: self.audience.visibility, ..self.labels.before(text)? })))
+        Ok(Operation::Post(NewPost { visibility: self.audience.visibility, ..self.labels.before(text)? }))
     }
 
     /// Validates the arguments before anything is uploaded. Returns the post without its attachments.
@@ -253,10 +252,10 @@ impl Post {
         } else if self.alt.iter().any(|alt| alt.chars().count() > chars_max) {
             format!("an alt text can have at most {chars_max} characters")
         } else {
-            return Ok(build!(NewPost {
+            return Ok(NewPost {
                 visibility: self.audience.visibility,
                 ..self.labels.around(&self.text, self.attach.len())?
-            }));
+            });
         };
         Err(Failure::usage(problem))
     }
@@ -275,7 +274,7 @@ impl Post {
             attachment.description = Some(convert::plain(alt.trim())).filter(|alt| !alt.is_empty());
         }
         let uploads: Vec<_> = attachments.iter().map(|attachment| attachment.files.id).collect();
-        let op = Operation::Post(build!(NewPost { attachments: Some(attachments), ..post }));
+        let op = Operation::Post(NewPost { attachments: Some(attachments), ..post });
         let posted = post_one(session, id, op, self.ack).await;
         if posted.as_ref().is_err_and(|failure| matches!(failure.kind, Kind::Refused(_) | Kind::Usage)) {
             // An upload that cannot be ended now expires within a day.

@@ -7,7 +7,6 @@ use crate::failure::Failure;
 use crate::options::RequestOptions;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use gaggle_base::build;
 use gaggle_client::v2::NewPost;
 
 /// Quote a post, with your own text above it
@@ -32,6 +31,6 @@ impl UserCommand for Quote {
         let comment = self.labels.before(&self.text)?;
         let id = self.request.id(session.client());
         let quote = Some(session.parent_for(&id, &self.post).await?);
-        post::publish(session, id, build!(NewPost { quote, visibility: self.audience.visibility, ..comment })).await
+        post::publish(session, id, NewPost { quote, visibility: self.audience.visibility, ..comment }).await
     }
 }

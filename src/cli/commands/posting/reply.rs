@@ -7,7 +7,6 @@ use crate::failure::{Failure, Kind};
 use crate::options::RequestOptions;
 use crate::runner::UserCommand;
 use crate::session::Session;
-use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
 use gaggle_client::v2::{NewPost, PostId, PostView, Timeline, Visibility};
 
@@ -40,7 +39,7 @@ impl UserCommand for Reply {
         // Without a visibility, the cluster copies the parent's, and its participants.
         let is_restricted = visibility.is_some_and(Visibility::is_restricted);
         let to = if is_restricted { participants(session, &parent).await? } else { Vec::new() };
-        post::publish(session, id, build!(NewPost { reply_to: Some(parent), visibility, to, ..reply })).await
+        post::publish(session, id, NewPost { reply_to: Some(parent), visibility, to, ..reply }).await
     }
 }
 

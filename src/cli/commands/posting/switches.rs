@@ -10,7 +10,6 @@ use crate::failure::{Failure, Retry};
 use crate::options::{RequestOptions, visibility};
 use crate::runner::{CliCommand, UserCommand, as_operator};
 use crate::session::Session;
-use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::strike::{Measure, Strike};
@@ -282,8 +281,7 @@ async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) 
         session.client().relationships(vec![name.clone()]).await.ok().and_then(|found| Some(found.first()?.user));
     // Without a strike, the account is locked.
     if let Some(user) = account.filter(|_| !undo.undo && !name.contains('@'))
-        && session.client().supports(capability::STANDING).await?
-        && session.client().read(reads::standing::locked(vec![user]).or_empty()).await?.is_empty()
+        && session.client().read(reads::standing::locked(vec![user])).await?.is_empty()
     {
         ops.push(Strike::new(user, Measure::Suspend, "").write(id.as_str()));
     }
@@ -354,7 +352,7 @@ async fn remove(session: &Session, OfPost { post, undo, request }: OfPost) -> Re
     let mut ops = vec![Operation::set_post(Collection::Remove, post.clone(), value.clone())];
     let found = read(session, &post).await;
     let is_local = found.as_ref().is_none_or(|found| found.details.remote().is_none());
-    if !undo.undo && is_local && session.client().supports(capability::STANDING).await? {
+    if !undo.undo && is_local {
         ops.push(Strike::of_removal(post, "").write(id.as_str()));
     }
     let written = session.moderate(Retry::ById, id, Event::of_removal(&value, found.as_ref()), ops).await?;

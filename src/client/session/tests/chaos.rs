@@ -43,7 +43,7 @@ enum Health {
     Well,
 }
 
-fn post(seq: u64) -> ShownPost {
+fn post(seq: u64) -> PostView {
     shown("a", seq, &format!("p{seq}"))
 }
 
@@ -136,7 +136,7 @@ impl World {
                 Output::OpenFeed { conn, stream, frame, .. } => {
                     let side = self.conns.get(&conn).map(|(_, side)| *side);
                     assert_eq!(side, Some(Side::Greeted), "seed {seed}: a feed on {conn:?}");
-                    let ClientFrame::Follow { since, .. } = frame else { panic!("seed {seed}: {frame:?}") };
+                    let ClientFrame::Subscribe { since, .. } = frame else { panic!("seed {seed}: {frame:?}") };
                     let (_, from) = since.iter().next().unwrap_or((origin("a"), Seq::ZERO));
                     self.stream = Some((stream, from.0));
                 }
@@ -189,7 +189,7 @@ impl World {
         let result = match (refusal, &request.body) {
             (Some(code), _) => Err(Refusal::new(code, "no")),
             (None, RequestBody::Assign) => Ok(Response::Assigned(self.assignment())),
-            (None, RequestBody::Write { .. }) => Ok(written("a", 1, 1)),
+            (None, RequestBody::Execute { .. }) => Ok(written("a", 1, 1)),
             (None, _) if self.draw(4) == 0 => Ok(Response::Missing { gaps: vec![(entry("a", 1), entry("a", 9))] }),
             (None, _) => Err(Refusal::new(ErrorCode::NotRegistered, "no")),
         };

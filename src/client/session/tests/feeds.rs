@@ -2,9 +2,9 @@
 
 use super::*;
 use gaggle_base::time::Wall;
-use gaggle_protocol::wire::v1::read::{Notification, NotificationKind};
+use gaggle_protocol::model::requests::response::{Notification, NotificationKind};
 
-fn events(items: Vec<FeedItem>) -> Vec<crate::v2::StreamEvent> {
+fn events(items: Vec<StreamEvent>) -> Vec<crate::v2::StreamEvent> {
     items.into_iter().map(Into::into).collect()
 }
 
@@ -75,7 +75,7 @@ fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
     let gone = |seq| {
         let post = shown("h3", 2, "p").post_id();
         let cursor = vector("h3", seq);
-        vec![FeedItem::Deleted { post, made: Hlc(2), cursor }]
+        vec![StreamEvent::Deleted { post, created: Hlc(2), cursor }]
     };
     // The same server sends a second delete only if operators have restored the post meanwhile.
     for (stream, seq, emitted) in [(1, 3, gone(3)), (2, 4, Vec::new()), (2, 5, gone(5)), (3, 6, gone(6))] {
@@ -89,7 +89,7 @@ fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
             rig.session.handle_timeout(rig.now(), &mut Vec::new());
         }
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
-        let frame = FeedFrame::Items { items: gone(seq), cursor: vector("h3", seq), token };
+        let frame = FeedFrame::Events { events: gone(seq), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame });
         assert_eq!(out, [Output::FeedItems { feed, items: events(emitted), cursor: vector("h3", seq) }]);
     }
@@ -104,10 +104,10 @@ fn an_action_that_is_repeated_much_later_notifies_again() {
     rig.input(want(feed, vector("h3", 1)));
     for (seq, seconds, count) in [(2, 100, 1), (3, 101, 0), (4, 200, 1)] {
         let timestamp = Timestamp { hlc: Hlc::at(Wall(seconds * 1_000_000)), ..shown("h3", 2, "p").timestamp };
-        let joined = Notification { kind: NotificationKind::Join, by: "bob".into(), timestamp, post: None };
-        let items = vec![FeedItem::Notification { notification: joined, cursor: vector("h3", seq) }];
+        let joined = Notification::from_parts(NotificationKind::Follow, "bob".into(), timestamp);
+        let items = vec![StreamEvent::Notification { notification: joined, cursor: vector("h3", seq) }];
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
-        let frame = FeedFrame::Items { items: items.clone(), cursor: vector("h3", seq), token };
+        let frame = FeedFrame::Events { events: items.clone(), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
         let items = items.into_iter().take(count).collect();
         assert_eq!(out, [Output::FeedItems { feed, items: events(items), cursor: vector("h3", seq) }]);
@@ -126,10 +126,11 @@ fn each_version_of_a_post_is_delivered_once() {
         post.details.edited = Some(Hlc(at));
         post
     };
-    let [post, same, later] = [FeedItem::Post(edited(4)), FeedItem::Edited(edited(4)), FeedItem::Edited(edited(5))];
+    let [post, same, later] =
+        [StreamEvent::Post(edited(4)), StreamEvent::Edited(edited(4)), StreamEvent::Edited(edited(5))];
     let items = vec![post.clone(), same, later.clone(), later.clone()];
     let token = SessionToken::default();
-    let frame = FeedFrame::Items { items, cursor: cursor.clone(), token };
+    let frame = FeedFrame::Events { events: items, cursor: cursor.clone(), token };
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     assert_eq!(out, [Output::FeedItems { feed, items: events(vec![post, later]), cursor }]);
 }

@@ -26,8 +26,8 @@ fn a_post_is_not_repeated_after_a_feed_reports_its_deletion() {
         rig.respond(2, 1, token("h3", 7), Ok(written("h3", 7, 1)));
         rig.input(want(feed, vector("h3", 7)));
         let post = PostId { author: gaggle_base::id::UserId([author; 16]), request: "a".parse().unwrap() };
-        let items = vec![FeedItem::Deleted { post, made: Hlc::ZERO, cursor: vector("h3", 8) }];
-        let frame = FeedFrame::Items { items, cursor: vector("h3", 8), token: token("h3", 8) };
+        let items = vec![StreamEvent::Deleted { post, created: Hlc::ZERO, cursor: vector("h3", 8) }];
+        let frame = FeedFrame::Events { events: items, cursor: vector("h3", 8), token: token("h3", 8) };
         rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
         assert_eq!(rig.session.seen.doubtful_in(&[(entry("h3", 1), entry("h3", 9))]).len(), repeated);
     }
@@ -50,7 +50,7 @@ fn a_session_with_only_a_feed_detects_and_repeats_its_lost_post() {
     let is_write = |output: &Output| {
         matches!(
             output,
-            Output::Send { frame: ClientFrame::Request(Request { body: RequestBody::Write { .. }, .. }), .. }
+            Output::Send { frame: ClientFrame::Request(Request { body: RequestBody::Execute { .. }, .. }), .. }
         )
     };
     assert!(out.contains(&Output::Notice(Notice::Missing { gaps })) && out.iter().any(is_write), "{out:?}");

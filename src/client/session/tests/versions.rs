@@ -1,7 +1,6 @@
 //! A version 2 call to a process that knows only the version 1 protocol.
 
 use super::*;
-use gaggle_base::build;
 use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, Visibility};
 use gaggle_protocol::model::requests::operation::Operation;
 
@@ -19,7 +18,7 @@ fn with_old_server() -> Rig {
 }
 
 fn execute(visibility: Visibility) -> RequestBody {
-    let post = build!(NewPost { visibility: Some(visibility), ..NewPost::new("hello".parse().unwrap()) });
+    let post = NewPost { visibility: Some(visibility), ..NewPost::new("hello".parse().unwrap()) };
     RequestBody::Execute { id: "a".parse().unwrap(), op: Operation::Post(post), ack: None }
 }
 

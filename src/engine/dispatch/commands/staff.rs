@@ -30,7 +30,7 @@ pub(super) fn authorize(view: View<'_>, user: UserId, ops: &[Operation]) -> Resu
             return Err(forbidden("Only operators can change hosts and their settings"));
         }
         let key = key.try_map(|name| names::resolve(view.rows, &name))?;
-        check(view, user, role, &Record::from_parts(collection, key, value))
+        check(view, user, role, &Record { collection, key, value })
     })
 }
 

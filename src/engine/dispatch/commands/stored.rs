@@ -29,12 +29,10 @@ use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::{Action, Command, Outcome, PostRef};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::planner::plan::{Facts, Step, Target};
 
 /// A command, before its entries have a place in any log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CommandRequest {
     /// The key that the caller proved.
     pub key: PublicKey,
@@ -51,7 +49,6 @@ pub struct CommandRequest {
 
 /// A command that is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Performed {
     /// Its first operation, but its latest entry: a host that holds that holds the others. `None` if it has no entry.
     pub accepted: Option<Accepted>,
@@ -130,10 +127,7 @@ impl CommandRequest {
 
     pub(crate) fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
         let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
-        OperationRequest {
-            readers: Readers::People,
-            ..OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All)
-        }
+        OperationRequest { readers: Readers::People, ..OperationRequest::from_parts(operator_key(), id, op, rules) }
     }
 }
 
@@ -175,7 +169,7 @@ impl Facts for StoredFacts<'_> {
             PostRef::Timestamp(at) => by_time::items_at(self.view, *at),
             PostRef::Permanent(post) => Vec::from_iter(self.view.post(post)),
         };
-        let viewer = Viewer::new(self.view, self.user, Scope::All);
+        let viewer = Viewer::new(self.view, self.user);
         Ok(items.iter().find_map(|item| viewer.peek(item)).map(Target::from))
     }
 

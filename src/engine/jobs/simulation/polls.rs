@@ -8,11 +8,10 @@ use super::{HOSTS, SECOND, SEEDS, STEPS, World};
 use crate::dispatch::query::QueryRequest;
 use crate::jobs::{Job, Task};
 use crate::replica::requests::RequestRow;
-use crate::service::commit;
+use crate::service;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
 use crate::tasks;
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PublicKey, RequestId, UserId};
@@ -59,7 +58,7 @@ struct PollRun {
 }
 
 fn poll(seconds: u32) -> Box<Poll> {
-    Box::new(build!(Poll { hide_totals: true, ..Poll::new(&["a".into(), "b".into(), "c".into()], seconds) }))
+    Box::new(Poll { hide_totals: true, ..Poll::new(&["a".into(), "b".into(), "c".into()], seconds) })
 }
 
 impl PollRun {
@@ -91,7 +90,7 @@ impl PollRun {
         let text = "which?".parse().unwrap();
         let id = format!("p{}", self.world.now.0).parse::<RequestId>().unwrap();
         if self.ballots.is_empty() || (roll == 0 && self.ballots.len() < POLLS_MAX) {
-            let op = Operation::Post(build!(NewPost { poll: Some(poll(seconds)), ..NewPost::new(text) }));
+            let op = Operation::Post(NewPost { poll: Some(poll(seconds)), ..NewPost::new(text) });
             self.world.request(host, KEYS[0], Some(id.clone()), op).unwrap();
             let post = PostId { author: UserId::of(&KEYS[0]), request: id };
             return self.ballots.push(Ballot { post, votes: BTreeMap::new() });
@@ -99,13 +98,8 @@ impl PollRun {
         let index = self.ballots.len().saturating_sub(1 + self.world.below(2));
         let post = self.ballots[index].post.clone();
         if roll == 1 {
-            let change = build!(Change { text: Some(text), poll: Some(poll(seconds)), ..Change::default() });
-            return drop(self.world.request(
-                host,
-                KEYS[0],
-                None,
-                Operation::Revision(Revision::from_parts(post, change)),
-            ));
+            let change = Change { text: Some(text), poll: Some(poll(seconds)), ..Change::default() };
+            return drop(self.world.request(host, KEYS[0], None, Operation::Revision(Revision { post, change })));
         }
         let key = KEYS[1 + self.world.below(3)];
         let choice = u32::try_from(self.world.below(3)).unwrap();
@@ -255,7 +249,7 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
         run.settle();
     }
     (0..HOSTS).try_for_each(|host| run.check_results(host))?;
-    let digests = Vec::from_iter(run.world.hosts.iter().map(|host| commit::store_state(&host.rows).digest));
+    let digests = Vec::from_iter(run.world.hosts.iter().map(|host| service::store_state(&host.rows).digest));
     assert!(digests.iter().all(|digest| *digest == digests[0]), "seed {seed}: the hosts differ");
     Ok(run.ballots.iter().flat_map(|ballot| ballot.votes.values()).filter(|votes| votes.len() > 1).count())
 }

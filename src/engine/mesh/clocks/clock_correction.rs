@@ -6,9 +6,9 @@
 use std::time::Duration;
 
 use crate::mesh::io::{Output, Outputs};
-use crate::service::commit::{StoreState, WriteId, WriteOutcome};
+use crate::replica::meta::StoreState;
+use crate::service::{WriteId, WriteOutcome};
 use crate::wire::events::{Event, EventKind};
-use gaggle_base::capability;
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Wall, micros};
 
@@ -27,7 +27,7 @@ impl CorrectionChecks {
         let is_ahead = newest.0.saturating_sub(time.0) > micros(limits::DATE_LEAD_MAX);
         let is_stale =
             self.0.is_none_or(|(at, checked)| now.since(at) >= INTERVAL || newest.0.abs_diff(checked.0) > micros(JUMP));
-        let is_due = is_ahead && is_stale && store.version >= capability::CALENDAR;
+        let is_due = is_ahead && is_stale;
         if is_due {
             self.0 = Some((now, newest));
         }

@@ -6,17 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mesh::cluster::membership::ClusterView;
-use crate::wire::VERSION_OLDEST;
 use crate::wire::client::{HostStatus, ProcessStatus};
 use crate::wire::heartbeat::{Fitness, HostView, Life};
 use crate::wire::report::{DiskSpace, HeardHost, HostHealth};
-use gaggle_base::capability;
 use gaggle_base::error::REPLACE_DATA;
 use gaggle_base::id::{EntryId, HostId, ProcessId, Seq};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall};
 use gaggle_base::topology::{Role, Topology};
-use gaggle_protocol::model::cluster::alert::ActiveAlarm;
+use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 use gaggle_protocol::model::cluster::calendar::CREDIBLE_SINCE;
 
 /// All current alarms. `differences` lists the pairs of hosts whose replicas differ, and where.
@@ -50,12 +48,16 @@ pub(crate) fn alarms(
     topology_alarms(&files, &mut alarms);
     network_alarms(hosts, &files, &mut alarms);
     difference_alarms(hosts, differences, &mut alarms);
-    alarms.extend(date_alarm(&cluster.hosts, hosts).map(|text| ActiveAlarm::new("dates", text)));
+    alarms.extend(
+        date_alarm(&cluster.hosts, hosts).map(|text| ActiveAlarm::new("dates", text).of_kind(AlarmKind::Clocks)),
+    );
     alarms
 }
 
 /// The alarm code for a host that is down.
 const HOST_DOWN: &str = "host_down";
+/// The alarm code for a host that lacks entries.
+const LAG: &str = "lag";
 /// The advice for problems that usually pass: a dead process is restarted, and others take over meanwhile.
 const IF_IT_LASTS: &str = "if this lasts more than a few seconds, run `gaggle doctor` on its machine";
 
@@ -122,10 +124,15 @@ fn gateways_alarm(topology: &Topology, hosts: &[HostStatus]) -> Option<String> {
 
 fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<ActiveAlarm>) {
     let name = host.name;
-    let mut raise = |code: &str, text: String| alarms.push(ActiveAlarm::of_host(code, name, text));
     if !host.up {
-        return raise(HOST_DOWN, format!("{name} is down or unreachable: run `gaggle doctor` on its machine"));
+        let text = format!("{name} is down or unreachable: run `gaggle doctor` on its machine");
+        return alarms.push(ActiveAlarm::of_host(HOST_DOWN, name, text).of_kind(AlarmKind::HostDown(name)));
     }
+
+    let mut raise = |code: &str, text: String| {
+        let kind = (code == LAG).then_some(AlarmKind::Lag(name));
+        alarms.push(ActiveAlarm { kind, ..ActiveAlarm::of_host(code, name, text) });
+    };
 
     let nothing = HostHealth::default();
     let health = host.report.as_ref().map_or(&nothing, |report| &report.health);
@@ -144,13 +151,13 @@ fn host_alarms(host: &HostStatus, fitness: Option<Fitness>, alarms: &mut Vec<Act
     let lacks_most = host.lacks_most();
     if missing > 0 {
         raise(
-            "lag",
+            LAG,
             format!(
                 "{name} is missing {missing} of the entries that other hosts have: watch LAG in `gaggle status --watch`, or DISK if it is receiving a snapshot. If there is no progress, run `gaggle doctor` on the other machines"
             ),
         );
     } else if (lacks_most || fitness == Some(Fitness::CatchingUp)) && host.serving.is_some() {
-        raise("lag", format!("{name} is catching up: `gaggle status --watch` shows its progress"));
+        raise(LAG, format!("{name} is catching up: `gaggle status --watch` shows its progress"));
     }
 
     if health.disk == DiskSpace::Full || fitness == Some(Fitness::DiskFull) {
@@ -298,7 +305,7 @@ fn network_alarms(hosts: &[HostStatus], files: &BTreeMap<HostId, u32>, alarms: &
             Outlier::One(host) => format!("the clock of {host} is {by:#} {way}: {next}"),
             Outlier::Pair(one, other) => format!("the clocks of {one} and {other} differ by {by:#}: {next}"),
         };
-        outlier.alarm("clock", text)
+        outlier.alarm("clock", text).of_kind(AlarmKind::Clocks)
     }));
 }
 
@@ -333,11 +340,9 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
 
     let by = days.abs();
     let next = "check each machine's clock with `timedatectl`";
-    let mut versions = statuses.iter().filter_map(|host| host.report.as_ref()).map(|report| report.wire);
-    let has_older = versions.any(|wire| wire > VERSION_OLDEST && wire < capability::CALENDAR);
     let credible = hosts.iter().filter(|view| view.up && view.record.wall >= CREDIBLE_SINCE).count();
 
-    if days >= DATE_OFF_DAYS && (has_older || credible * 2 <= statuses.len().max(hosts.len())) {
+    if days >= DATE_OFF_DAYS && credible * 2 <= statuses.len().max(hosts.len()) {
         Some(format!(
             "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. Dates are corrected once all hosts are upgraded and most are reachable"
         ))

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::service::commit::WriteId;
+use crate::service::WriteId;
 use crate::wire::report::{DiskSpace, HeardHost, HostHealth};
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;

@@ -13,13 +13,11 @@ use crate::wire::health::{
     SUSPECT_ALARM, UNFILLED,
 };
 use crate::wire::heartbeat::Life;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits::{self};
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Topology;
-use gaggle_protocol::model::cluster::alert::ActiveAlarm;
+use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 use gaggle_protocol::wire::health::VERSION_GAUGE;
 
 /// The most alarms, and the most gauges, that are kept for one process.
@@ -68,7 +66,9 @@ impl ProcessReports {
         report.alarms.retain(|alarm| alarm.code != CLONED);
         report.alarms.extend(self.clones.iter().cloned());
         report.gauges.retain(|gauge| gauge.name != VERSION_GAUGE);
-        report.gauges.extend(self.store_version.map(|version| Gauge::from_parts(VERSION_GAUGE.into(), version.into())));
+        report
+            .gauges
+            .extend(self.store_version.map(|version| Gauge { name: VERSION_GAUGE.into(), value: version.into() }));
         let is_news = !self.own.as_ref().is_some_and(|own| is_alike(own, &report));
         self.own = Some(report);
         if is_news { self.own.clone() } else { None }
@@ -134,7 +134,7 @@ impl ProcessReports {
     /// Combines the reports with what the failure detectors know.
     pub(crate) fn health(&self, now: Instant, topology: &Topology, status: &ClusterStatus) -> ClusterHealth {
         let hosts_up = status.hosts.iter().filter(|host| host.up).map(|host| host.name).collect();
-        let mut health = build!(ClusterHealth { hosts_up, ..ClusterHealth::default() });
+        let mut health = ClusterHealth { hosts_up, ..ClusterHealth::default() };
         if self.own.is_none() {
             return health;
         }
@@ -147,35 +147,23 @@ impl ProcessReports {
                 continue;
             }
             let reported = report.and_then(|report| report.gateway.clone());
-            if let Some(gateway) = reported.or_else(|| self.silence(status, host, process).map(GatewayReport::closed)) {
-                health.gateways.push(build!(GatewayStatus {
-                    problem: gateway.problem,
-                    is_listening: gateway.is_listening,
-                    certificate_expires: gateway.certificate_expires,
-                    ..GatewayStatus::from_parts(process.id, host.name, gateway.connections)
-                }));
-            }
+            let gateway = reported.unwrap_or_else(|| GatewayReport::closed(silence(host, process)));
+            health.gateways.push(GatewayStatus {
+                process: process.id,
+                host: host.name,
+                problem: gateway.problem,
+                is_listening: gateway.is_listening,
+                connections: gateway.connections,
+                certificate_expires: gateway.certificate_expires,
+            });
         }
         health
     }
 
-    /// Why a gateway has no report; `None` if an older release on the way cannot carry one.
-    fn silence(&self, status: &ClusterStatus, host: &HostStatus, process: &ProcessStatus) -> Option<Alarm> {
-        if !host.up {
-            return Some(Alarm::new(DOWN, format_args!("{} is down", host.name), "check its machine and network"));
-        }
-        if process.life != Life::Up {
-            return Some(Alarm::new(DOWN, format_args!("{} is not running", process.id), "start it"));
-        }
-        let is_old = self.versions(status, host.name).any(|wire| (1..capability::PROCESS_REPORTS).contains(&wire));
-        (!is_old).then(|| Alarm::new(UNREPORTED, "it has not reported its state", "if this lasts, read its log"))
-    }
-
-    /// The wire versions of the hosts through which a report from `from` travels; 0 where unknown.
-    fn versions(&self, status: &ClusterStatus, from: HostId) -> impl Iterator<Item = u16> {
-        let ends = [self.host, from];
-        let hosts = status.hosts.iter().filter(move |host| ends.contains(&host.name));
-        hosts.map(|host| host.report.as_ref().map_or(0, |report| report.wire))
+    /// Whether the hosts through which a report from `from` travels have both stated their versions, and so are in contact.
+    fn is_in_contact(&self, status: &ClusterStatus, from: HostId) -> bool {
+        let mut ends = status.hosts.iter().filter(|host| [self.host, from].contains(&host.name));
+        ends.all(|host| host.report.as_ref().is_some_and(|report| report.wire != super::reports::UNKNOWN))
     }
 
     /// The lines that the reports add to the alarms of a status.
@@ -183,10 +171,15 @@ impl ProcessReports {
         let gateways = health.gateways.iter().filter_map(|gateway| {
             let has_own_alarm = |code: &str| code == DOWN || (code == UNFILLED && health.is_suspect());
             let problem = gateway.problem.as_ref().filter(|problem| !has_own_alarm(&problem.code))?;
-            let is_due = problem.code != UNREPORTED
-                || self.versions(status, gateway.host).all(|wire| wire >= capability::PROCESS_REPORTS);
+            let is_due = problem.code != UNREPORTED || self.is_in_contact(status, gateway.host);
             let text = format!("the gateway {} of {} does not serve: {problem}", gateway.process, gateway.host);
-            is_due.then(|| ActiveAlarm { key: format!("gateway {}", problem.code), host: Some(gateway.host), text })
+            let kind = Some(AlarmKind::Gateway(gateway.process));
+            is_due.then(|| ActiveAlarm {
+                key: format!("gateway {}", problem.code),
+                host: Some(gateway.host),
+                text,
+                kind,
+            })
         });
 
         // An alarm that several hosts raise is listed once, without a host.
@@ -202,8 +195,12 @@ impl ProcessReports {
             }
         }
 
-        let active =
-            |(alarm, host): (&Alarm, _)| ActiveAlarm { key: alarm.code.clone(), host, text: alarm.to_string() };
+        let active = |(alarm, host): (&Alarm, _)| ActiveAlarm {
+            key: alarm.code.clone(),
+            host,
+            text: alarm.to_string(),
+            kind: alarm.kind,
+        };
         gateways.chain(others.into_iter().map(active)).collect()
     }
 }
@@ -218,4 +215,15 @@ pub(crate) fn redact(health: &mut ClusterHealth) {
     for report in &mut health.processes {
         report.gateway.iter_mut().flat_map(|gateway| &mut gateway.problem).chain(&mut report.alarms).for_each(hide);
     }
+}
+
+/// Why a gateway has no report.
+fn silence(host: &HostStatus, process: &ProcessStatus) -> Alarm {
+    if !host.up {
+        return Alarm::new(DOWN, format_args!("{} is down", host.name), "check its machine and network");
+    }
+    if process.life != Life::Up {
+        return Alarm::new(DOWN, format_args!("{} is not running", process.id), "start it");
+    }
+    Alarm::new(UNREPORTED, "it has not reported its state", "if this lasts, read its log")
 }

@@ -5,22 +5,25 @@
 //! to its recipient is sent at once.
 //!
 //! Each process states its wire versions in its `Hello`, and a report has the newest that all of the host's processes
-//! support. An unknown or expired version counts as the oldest, so missing information never raises the cluster
+//! support. An unknown or expired version is [`UNKNOWN`], so missing information never raises the cluster
 //! version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::mesh::cluster::membership::Membership;
 use crate::mesh::io::{Output, Outputs};
-use crate::service::digests_are_comparable;
-use crate::service::log_digest::Compared;
+use crate::replica::digest::digests_are_comparable;
+use crate::replica::log_digest::Compared;
+use crate::wire::Versions;
 use crate::wire::heartbeat::HostRecord;
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::{Difference, HostHealth, HostReport};
-use crate::wire::{VERSION_OLDEST, Versions};
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant};
+
+/// The version of a process or host that has not stated one lately. It is below every real one.
+pub(crate) const UNKNOWN: u16 = 0;
 
 /// The peers' versions, the hosts' reports and the known differences between replicas.
 #[derive(Debug)]
@@ -68,7 +71,7 @@ impl Reports {
             seen_held: BTreeSet::new(),
             state_differs: BTreeMap::new(),
             announced: BTreeMap::new(),
-            agreed: (Epoch::ZERO, VERSION_OLDEST),
+            agreed: (Epoch::ZERO, UNKNOWN),
             started: now,
             due: now,
         }
@@ -76,13 +79,13 @@ impl Reports {
 
     /// Records the versions of a peer that has connected.
     pub(crate) fn on_hello(&mut self, peer: ProcessId, theirs: Versions) {
-        self.versions.insert(peer, self.ours.common(theirs).unwrap_or(VERSION_OLDEST));
+        self.versions.insert(peer, self.ours.common(theirs).unwrap_or(UNKNOWN));
         self.announced.retain(|(to, _), _| *to != peer);
     }
 
     /// The newest version that a peer understands, as far as it has said so.
-    pub(crate) fn version_of(&self, peer: ProcessId) -> u16 {
-        self.versions.get(&peer).copied().unwrap_or(VERSION_OLDEST)
+    fn version_of(&self, peer: ProcessId) -> u16 {
+        self.versions.get(&peer).copied().unwrap_or(UNKNOWN)
     }
 
     /// Records a comparison of log digests with another host. A difference is kept until the block matches or is
@@ -229,23 +232,23 @@ impl Reports {
         }
     }
 
-    /// The last report of a host. If it has expired, its health is cleared and its version counts as the oldest.
+    /// The last report of a host. If it has expired, its health is cleared and its version is unknown.
     pub(crate) fn last(&self, now: Instant, host: HostId) -> Option<HostReport> {
         let (at, report) = self.known.get(&host)?;
         let report = report.clone();
-        let old = || HostReport { wire: VERSION_OLDEST, health: HostHealth::default(), ..report.clone() };
+        let old = || HostReport { wire: UNKNOWN, health: HostHealth::default(), ..report.clone() };
         Some(if is_fresh(now, *at) { report } else { old() })
     }
 
     /// The newest version that every process of these hosts has said it understands. A host that is silent counts as
     /// old.
     pub(crate) fn common_version(&self, now: Instant, hosts: impl Iterator<Item = HostId>) -> u16 {
-        hosts.map(|host| self.reported_version(now, host)).min().unwrap_or(VERSION_OLDEST)
+        hosts.map(|host| self.reported_version(now, host)).min().unwrap_or(UNKNOWN)
     }
 
     /// The version in a host's report, if that is current.
     pub(crate) fn reported_version(&self, now: Instant, host: HostId) -> u16 {
-        self.known.get(&host).filter(|(at, _)| is_fresh(now, *at)).map_or(VERSION_OLDEST, |(_, report)| report.wire)
+        self.known.get(&host).filter(|(at, _)| is_fresh(now, *at)).map_or(UNKNOWN, |(_, report)| report.wire)
     }
 
     /// The newest version that every process of this host has said it understands.
@@ -255,7 +258,7 @@ impl Reports {
 
     /// Whether some process is known to run an older release than this one.
     pub(crate) fn knows_older(&self) -> bool {
-        let reported = self.known.values().map(|(_, report)| report.wire).filter(|wire| *wire > VERSION_OLDEST);
+        let reported = self.known.values().map(|(_, report)| report.wire).filter(|wire| *wire > UNKNOWN);
         self.versions.values().copied().chain(reported).any(|version| version < self.ours.newest)
     }
 
@@ -278,7 +281,7 @@ impl Reports {
         out: &mut Outputs,
     ) {
         let version = self.reported_version(now, host);
-        if version > VERSION_OLDEST
+        if version > UNKNOWN
             && let Some((_, report)) = self.known.get(&host)
         {
             send(report, peers.filter(|peer| self.announced.insert((*peer, host), version) != Some(version)), out);

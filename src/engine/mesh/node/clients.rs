@@ -7,12 +7,10 @@ use crate::mesh::requests::feeds::NewFeed;
 use crate::mesh::requests::sessions::Sessions;
 use crate::mesh::requests::waiting_requests::ClientRequest;
 use crate::mesh::share::Share;
-use crate::service::feed::StreamStep;
-use crate::service::query::{Answer, Question};
+use crate::social::timelines::streams::StreamStep;
 use crate::wire::client::{ActTerms, FeedFrame, Request, RequestBody, Response, ServerFrame};
-use crate::wire::heartbeat::{Fitness, HostView};
+use crate::wire::heartbeat::Fitness;
 use crate::wire::peer::PeerMessage;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, ProcessId, SessionToken, VersionVector};
 use gaggle_base::limits;
@@ -29,9 +27,7 @@ fn respond(client: ClientId, number: u64, result: Result<Response, Refusal>, out
 
 /// Drops the names that would get no response. They could occupy a megabyte while the request waits.
 fn truncate_names(body: &mut RequestBody) {
-    if let RequestBody::Ask(Question::Profiles(names) | Question::Relations(names))
-    | RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = body
-    {
+    if let RequestBody::Query(Query::Profiles(names) | Query::Relationships(names)) = body {
         names.truncate(limits::ANSWER_PEOPLE_MAX);
         names.shrink_to_fit();
     }
@@ -73,21 +69,21 @@ impl Node {
             RequestBody::Status => {
                 Ok(Response::Status(Box::new(self.cluster_health(now, self.rank_of(client, &request)).0)))
             }
-            RequestBody::Health if self.config.versions.knows(capability::PROCESS_REPORTS) => {
+            RequestBody::Health => {
                 let (status, mut health) = self.cluster_health(now, self.rank_of(client, &request));
                 // These are users' addresses, which no client may learn.
                 health.processes.iter_mut().for_each(|report| report.floating_clients.clear());
                 Ok(Response::Health(Box::new(status), health))
             }
             RequestBody::Drain { process } => self.drain_process(client, *process, out),
-            RequestBody::Health | RequestBody::Unsupported => Err(Refusal::new(
+            RequestBody::Unsupported
+            | RequestBody::PreviousWrite(_)
+            | RequestBody::PreviousQuery(_)
+            | RequestBody::Retired(_) => Err(Refusal::new(
                 ErrorCode::BadRequest,
-                "this request is invalid, or needs a newer release of Gaggle on the server",
+                "this request is invalid, or is of another release of Gaggle: upgrade the server, or rebuild the client",
             )),
-            RequestBody::Write { .. }
-            | RequestBody::Import { .. }
-            | RequestBody::Ask(_)
-            | RequestBody::Execute { .. }
+            RequestBody::Execute { .. }
             | RequestBody::Replay { .. }
             | RequestBody::Perform { .. }
             | RequestBody::Query(_) => match self.submit_to_primary(now, client, request, terms, out) {
@@ -113,7 +109,6 @@ impl Node {
         truncate_names(&mut request.body);
 
         let query = request.body.query();
-        let query = query.as_deref();
         let is_import = request.body.is_import();
         let op = if is_import { None } else { request.body.operation() };
         if let Some(Query::Posts(PostsQuery { since: Some(since), .. })) = query {
@@ -141,7 +136,7 @@ impl Node {
 
         // Some requests are unsafe on a lagging host. A name that seems free may be taken, a key or password may have
         // been revoked, and a recipient or a default visibility may be unknown.
-        let needs_all = op.as_deref().is_some_and(|op| !op.tolerates_lag())
+        let needs_all = op.is_some_and(|op| !op.tolerates_lag())
             || request.body.action().is_some_and(|action| !action.tolerates_lag())
             || query.is_some_and(reads_secrets);
         if needs_all && let Some(behind) = self.behind(now.mono) {
@@ -149,27 +144,17 @@ impl Node {
         }
 
         let is_cut_off = self.members.views().filter(|view| view.up).count() + 1 < self.config.topology.hosts.len();
-        let terms = terms.map(|terms| self.without_needless_backdating(terms));
+        // The only host has every act that a late one could conflict with, so it need not backdate that.
+        let is_alone = self.config.topology.hosts.len() == 1;
+        let terms = terms.map(|terms| if is_alone { ActTerms { effect_at: None, ..terms } } else { terms });
         let Some(primary) = self.serving.open_primary() else { return Err(self.not_serving()) };
 
         // Attempts count only now, so that a client loses none to a failover.
         if let Some(op) = op {
-            count_attempts(&mut self.sessions, now.mono, client, &op)?;
+            count_attempts(&mut self.sessions, now.mono, client, op)?;
         }
         primary.handle_request(now, ClientRequest { client, key, share, is_cut_off, request, terms }, out);
         Ok(())
-    }
-
-    /// The terms of a late act, which needs no earlier timestamp if this host has every act that could conflict with it.
-    fn without_needless_backdating(&mut self, mut terms: ActTerms) -> ActTerms {
-        let (Some(read_at), Some(primary)) = (terms.read_at, self.serving.primary()) else { return terms };
-        let held = &primary.store_state().vector;
-        let is_complete =
-            |view: &&HostView| view.is_ready() && view.record.wall > read_at && held.covers(&view.record.vector);
-        if self.members.views().filter(is_complete).count() + 1 >= self.config.topology.hosts.len() {
-            terms.effect_at = None;
-        }
-        terms
     }
 
     /// Rejects a token or cursor that is far longer than any vector of this cluster.
@@ -249,7 +234,7 @@ impl Node {
         client: ClientId,
         number: u64,
         epoch: Epoch,
-        mut result: Result<Response, Refusal>,
+        mut result: Result<QueryResponse, Refusal>,
         out: &mut Outputs,
     ) {
         if self.serving.is_deposed_by(epoch) {
@@ -258,19 +243,17 @@ impl Node {
         }
 
         // A read that began in an earlier epoch may have been for a command, whose response this primary does not have.
-        let may_be_result = matches!(result, Ok(Response::Queried(_)));
-        let primary = self.serving.primary_mut().filter(|primary| !may_be_result || primary.is_reading(client, number));
+        let primary =
+            self.serving.primary_mut().filter(|primary| result.is_err() || primary.is_reading(client, number));
         let Some(primary) = primary else {
             return respond(client, number, Err(self.not_serving()), out);
         };
 
         // Preferences are private, and only a gateway knows whom it may show them.
-        if !self.sessions.is_operator(client) {
-            if let Ok(Response::Answer(Answer::People { people, .. })) = &mut result {
-                people.iter_mut().for_each(|profile| profile.preferences.clear());
-            } else if let Ok(Response::Queried(QueryResponse::Profiles { profiles, .. })) = &mut result {
-                profiles.iter_mut().for_each(|profile| profile.preferences.clear());
-            }
+        if !self.sessions.is_operator(client)
+            && let Ok(QueryResponse::Profiles { profiles, .. }) = &mut result
+        {
+            profiles.iter_mut().for_each(|profile| profile.preferences.clear());
         }
 
         let result = primary.response_with(client, number, result);

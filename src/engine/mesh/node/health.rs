@@ -10,6 +10,7 @@ use crate::wire::heartbeat::Duty;
 use crate::wire::peer::PeerMessage;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::Now;
+use gaggle_protocol::model::cluster::alert::AlarmKind;
 
 impl Node {
     /// The whole cluster as this process knows it.
@@ -35,7 +36,7 @@ impl Node {
                 let reports = health.processes.iter().filter(|report| self.host_of(report.process) == host);
                 reports.flat_map(|report| &report.gauges).any(|gauge| gauge.name == UNFILLED)
             };
-            of_hosts.retain(|alarm| !alarm.key.starts_with("lag ") || !is_waiting(alarm.host));
+            of_hosts.retain(|alarm| !matches!(alarm.kind, Some(AlarmKind::Lag(host)) if is_waiting(Some(host))));
             status.alarms = of_hosts.iter().map(|alarm| alarm.text.clone()).collect();
         }
 

@@ -20,8 +20,6 @@ use crate::wire::heartbeat::{
 };
 use crate::wire::peer::PeerMessage;
 use crate::wire::report::HeardHost;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::id::{Digest, Epoch, HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Instant, Now};
@@ -110,7 +108,7 @@ impl Node {
     fn send_to_relays(&mut self, now: Now, out: &mut Outputs) {
         let record = self.own_record(now);
         self.heartbeats.turn = self.heartbeats.turn.wrapping_add(1);
-        let pulse = build!(Pulse { is_quiet: record.sessions == 0, ..Pulse::from_parts(self.heartbeats.turn as u64) });
+        let pulse = Pulse { is_quiet: record.sessions == 0, ..Pulse::from_parts(self.heartbeats.turn as u64) };
         self.heartbeats.relays = now.mono + now.until_beat(relay_interval(pulse));
 
         let is_repeat = self.heartbeats.repeats(&record);
@@ -118,7 +116,7 @@ impl Node {
         let heartbeat = Heartbeat { number: pulse.number, view, ..self.heartbeat(now) };
         for host in self.config.topology.hosts.iter().map(|spec| spec.id).filter(|id| *id != self.host) {
             let known = self.members.view(host).filter(|view| view.up).and_then(|view| view.record.relaying);
-            if let Some(to) = known.filter(|to| is_repeat && self.reports.version_of(*to) >= capability::PULSES) {
+            if is_repeat && let Some(to) = known {
                 out.push(Output::Pulse { to, pulse });
                 continue;
             }
@@ -165,7 +163,7 @@ impl Node {
             let is_quiet = record.is_some_and(|record| record.sessions == 0);
             self.link_quality.on_heartbeat(now, host, heartbeat.number, record.map(|record| record.wall));
             self.clones.on_heard(now.mono, from, host, heartbeat.boot_id, out);
-            let pulse = build!(Pulse { is_quiet, ..Pulse::from_parts(heartbeat.number) });
+            let pulse = Pulse { is_quiet, ..Pulse::from_parts(heartbeat.number) };
             self.on_relay_heard(now, host, heartbeat.boot_id, pulse);
         }
 

@@ -3,11 +3,10 @@
 use super::Node;
 use crate::mesh::io::{Output, Outputs};
 use crate::mesh::replication::repair::Pairing;
-use crate::service::repair::Finding;
+use crate::replica::repair::Finding;
 use crate::wire::heartbeat::{Duty, HostRecord};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
-use gaggle_base::capability;
 use gaggle_base::id::ProcessId;
 use gaggle_base::time::Instant;
 
@@ -44,9 +43,8 @@ impl Node {
     /// Passes a handover (writes of a machine that replication does not reach) to the primary. It may be dropped here,
     /// because its sender retries.
     pub(super) fn forward_handover(&self, handover: Handover, out: &mut Outputs) {
-        let understands = |to: &ProcessId| *to == self.config.me || self.reports.version_of(*to) >= capability::REPAIR;
         let message = PeerMessage::Repair(RepairMessage::Handover(handover));
-        out.extend(self.duties.leader(Duty::Serve).filter(understands).map(|to| Output::Send { to, message }));
+        out.extend(self.duties.leader(Duty::Serve).map(|to| Output::Send { to, message }));
     }
 
     /// As the primary: compares digests with the reachable hosts. A long vector does not fit into a heartbeat, so

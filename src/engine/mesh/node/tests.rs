@@ -10,10 +10,8 @@ use super::*;
 use crate::mesh::cluster::membership::ViewSource;
 use crate::mesh::io::{Input, Output, Rank};
 use crate::mesh::testing::{at, committed, config, id, one_of_two, record, store_state, two_hosts};
-use crate::service::admission::WriteOp;
-use crate::service::commit::Write;
-use crate::service::query::LiveList;
-use crate::service::trim::RetentionLimits;
+use crate::replica::trim::RetentionLimits;
+use crate::service::Write;
 use crate::wire::client::{Request, RequestBody, ServerFrame};
 use crate::wire::heartbeat::HostView;
 use crate::wire::heartbeat::{Fitness, HostRecord, Life};
@@ -23,6 +21,8 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId, Origin, PublicKey, SessionToken, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_base::topology::PostsKept;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::StreamKind;
 
 /// Two hours after the Unix epoch, in milliseconds, so that an hour can be subtracted.
 const LATER: u64 = 2 * 3_600 * 1_000;
@@ -203,12 +203,18 @@ fn the_clock_does_not_follow_what_clients_send() {
         rank: Rank::Person,
         addr: Ipv4Addr::LOCALHOST.into(),
     };
-    let feed =
-        Input::FeedOpened { client, feed: FeedId(1), list: LiveList::Home.into(), token, since: VersionVector::new() };
+    let feed = Input::StreamOpened {
+        client,
+        feed: FeedId(1),
+        key: None,
+        kind: StreamKind::Home,
+        token,
+        since: VersionVector::new(),
+    };
     for input in [opened, Input::Client { client, request }, feed] {
         node.handle_input(at(520), input, &mut out);
     }
-    assert!(out.iter().any(|output| matches!(output, Output::Query { .. })), "the request is taken: {out:?}");
+    assert!(out.iter().any(|output| matches!(output, Output::Evaluate { .. })), "the request is taken: {out:?}");
     out.clear();
     node.handle_timeout(at(1_000), &mut out);
     let sent =
@@ -237,7 +243,7 @@ fn a_write_is_marked_as_cut_off_while_another_host_is_down() {
     let (mut node, begin, client) = primary_with_client();
     let mut is_cut_off = |up| {
         set_view(&mut node, "b", at(begin), (7, up));
-        let body = RequestBody::Write { id: "x".parse().unwrap(), op: WriteOp::leave("bob"), ack: None };
+        let body = RequestBody::Execute { id: "x".parse().unwrap(), op: Operation::unfollow("bob"), ack: None };
         let request = Request { number: 1, token: SessionToken::default(), key: None, body };
         let mut out = Vec::new();
         node.handle_input(at(begin), Input::Client { client, request }, &mut out);
@@ -253,7 +259,7 @@ fn a_write_is_marked_as_cut_off_while_another_host_is_down() {
 #[test]
 fn while_the_disk_hangs_another_host_serves() {
     let (mut node, begin, client) = primary_with_client();
-    let body = RequestBody::Write { id: "x".parse().unwrap(), op: WriteOp::post("x".parse().unwrap()), ack: None };
+    let body = RequestBody::Execute { id: "x".parse().unwrap(), op: Operation::post("x".parse().unwrap()), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
     let mut out = Vec::new();
     node.handle_input(at(begin), Input::Client { client, request }, &mut out);
@@ -301,14 +307,14 @@ fn a_lagging_host_redirects_instead_of_reporting_not_found() {
     };
     let found = |node: &mut Node, code| {
         let result = Err(Refusal::new(code, "x"));
-        answer(node, Input::QueryDone { client, number: 1, epoch: Epoch(1), result }).unwrap()
+        answer(node, Input::Evaluated { client, number: 1, epoch: Epoch(1), result }).unwrap()
     };
     let writes = |node: &mut Node, op| {
-        let body = RequestBody::Write { id: "x".parse().unwrap(), op, ack: None };
+        let body = RequestBody::Execute { id: "x".parse().unwrap(), op, ack: None };
         let request = Request { number: 1, token: SessionToken::default(), key: None, body };
         answer(node, Input::Client { client, request })
     };
-    let registers = |node: &mut Node| writes(node, WriteOp::register("ann".parse().unwrap()));
+    let registers = |node: &mut Node| writes(node, Operation::register("ann".parse().unwrap()));
     let mut clock = 0;
     let mut lacks = |node: &mut Node, host: &str, missing| {
         clock += 1;
@@ -327,11 +333,11 @@ fn a_lagging_host_redirects_instead_of_reporting_not_found() {
     assert_eq!(found(&mut node, ErrorCode::Blocked), ErrorCode::Blocked, "this is known");
     assert_eq!(registers(&mut node), Some(ErrorCode::Behind), "the name may be taken");
     assert_eq!(
-        writes(&mut node, WriteOp::set_password("x").unwrap()),
+        writes(&mut node, Operation::set_password("x").unwrap()),
         Some(ErrorCode::Behind),
         "the key may be revoked"
     );
-    assert_eq!(writes(&mut node, WriteOp::post("hello".parse().unwrap())), None);
+    assert_eq!(writes(&mut node, Operation::post("hello".parse().unwrap())), None);
     lacks(&mut node, "b", 1);
     assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::UnknownUser, "each lacks something");
     assert_eq!(registers(&mut node), None);

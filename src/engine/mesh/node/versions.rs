@@ -10,7 +10,6 @@ use super::Node;
 use crate::mesh::io::Outputs;
 use crate::wire::client::ClusterStatus;
 use crate::wire::heartbeat::Life;
-use gaggle_base::capability;
 use gaggle_base::time::Now;
 
 /// How long after its start a process expects the version to rise: while some process is down, and while all are up.
@@ -65,8 +64,7 @@ impl Node {
         let wait = if are_all_up { WAIT_ALL_UP } else { WAIT_PARTLY_DOWN };
         let primaries = status.hosts.iter().filter_map(|host| host.serving);
         let oldest = primaries.map(|primary| self.process_reports.store_version(now.mono, primary)).min().flatten();
-        self.config.versions.knows(capability::COMMANDS)
-            && oldest < Some(self.config.versions.newest.into())
+        oldest < Some(self.config.versions.newest.into())
             && now.mono.since(self.reports.started()) < wait
             && !self.reports.knows_older()
     }

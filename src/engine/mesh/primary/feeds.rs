@@ -4,7 +4,7 @@ use super::Primary;
 use crate::mesh::io::{Output, Outputs, ReadId};
 use crate::mesh::requests::feeds::NewFeed;
 use crate::mesh::share::Share;
-use crate::service::feed::StreamStep;
+use crate::social::timelines::streams::StreamStep;
 use crate::wire::client::FeedFrame;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId, PublicKey, UserId, VersionVector};

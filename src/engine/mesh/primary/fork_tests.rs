@@ -12,10 +12,13 @@ use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
 use crate::mesh::replication::repair::Pairing;
 use crate::mesh::testing::{at, id};
-use crate::service::commit::{self, WriteOutcome, WriterMark};
-use crate::service::log::read_log;
-use crate::service::snapshot::{Part, read_chunk};
-use crate::service::tables::Tables;
+use crate::replica::memory_tables::Tables;
+use crate::replica::meta::WriterMark;
+use crate::replica::snapshot::Part;
+use crate::service;
+use crate::service::WriteOutcome;
+use crate::service::read_chunk;
+use crate::service::read_log;
 use crate::social::compaction::CompactionStep;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -23,7 +26,6 @@ use crate::social::timelines::streams::{StreamSubscription, advance_streams};
 use crate::tasks;
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;
-use gaggle_base::build;
 use gaggle_base::id::{FeedId, RequestId, UserId};
 use gaggle_base::time::{Hlc, micros};
 use gaggle_base::topology::Readers;
@@ -51,8 +53,8 @@ struct Branch {
 /// Two stores that write under one origin.
 fn fork() -> (Branch, Branch) {
     let mut one = Branch { rows: Tables::default(), wall: Wall(1_780_000_000_000_000) };
-    commit::take_epoch(&mut one.rows, &WriterMark { process: id("W1"), pid: 1, version: 1 });
-    one.write(Write::RaiseVersion(limits::VERSION_10));
+    service::take_epoch(&mut one.rows, &WriterMark { process: id("W1"), pid: 1, version: 1 });
+    one.write(Write::RaiseVersion(10));
     one.write(Write::Index);
     one.begin("b");
     one.run(ANN, Operation::register("ann".parse().unwrap()));
@@ -62,7 +64,7 @@ fn fork() -> (Branch, Branch) {
 }
 
 fn post(visibility: Visibility, text: &str) -> Operation {
-    Operation::Post(build!(NewPost { visibility: Some(visibility), ..NewPost::new(text.parse().unwrap()) }))
+    Operation::Post(NewPost { visibility: Some(visibility), ..NewPost::new(text.parse().unwrap()) })
 }
 
 fn block() -> Operation {
@@ -72,7 +74,7 @@ fn block() -> Operation {
 impl Branch {
     fn commit(&mut self, id: WriteId, write: Write) -> Committed {
         self.wall.0 += 1_000;
-        commit::commit(&mut self.rows, Epoch(1), self.wall, &[(id, write)]).unwrap()
+        service::commit(&mut self.rows, Epoch(1), self.wall, &[(id, write)]).unwrap()
     }
 
     fn write(&mut self, write: Write) -> WriteOutcome {
@@ -84,11 +86,11 @@ impl Branch {
     }
 
     fn held(&self) -> VersionVector {
-        commit::store_state(&self.rows).vector
+        service::store_state(&self.rows).vector
     }
 
     fn request(&mut self, key: PublicKey, id: RequestId, op: Operation) -> PostId {
-        let request = OperationRequest::from_parts(key, id.clone(), op, Default::default(), Scope::All);
+        let request = OperationRequest::from_parts(key, id.clone(), op, Default::default());
         let outcome = self.write(Write::Operation(request));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
         PostId { author: UserId::of(&key), request: id }
@@ -116,8 +118,7 @@ impl Branch {
         let mut since = since.clone();
         let mut texts = Vec::new();
         loop {
-            let query =
-                build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) });
+            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::By("ann".into()), size) };
             let page = self.query(UserId::of(&BOB), Query::Posts(query));
             let Ok(QueryResponse::Posts { posts, cursor, .. }) = page else { panic!("{page:?}") };
             if posts.is_empty() {
@@ -152,7 +153,7 @@ impl Branch {
         let relay = id("W2");
         let host = "b".parse().unwrap();
         let now = at(0);
-        let mut primary = Primary::new(now, settings(&[host]), commit::store_state(&self.rows));
+        let mut primary = Primary::new(now, settings(&[host]), service::store_state(&self.rows));
         let after: Vec<_> = other.held().iter().map(|(origin, _)| (origin, self.held().get(origin))).collect();
         let batches = read_log(&other.rows, &after, usize::MAX).batches;
         let mut out = Outputs::new();
@@ -182,15 +183,7 @@ impl Branch {
         let user = UserId::of(&BOB);
         let kind = StreamKind::Home;
         let readers = Readers::Everybody;
-        let stream = StreamSubscription {
-            is_for_app: false,
-            feed: FeedId(1),
-            user,
-            account: None,
-            kind,
-            readers,
-            scope: Scope::All,
-        };
+        let stream = StreamSubscription { is_for_app: false, feed: FeedId(1), user, account: None, kind, readers };
         let (steps, _) = advance_streams(&self.rows, since, &self.held(), &[stream]);
         let text = |event| {
             if let StreamEvent::Post(post) = event {
@@ -291,7 +284,7 @@ fn a_replica_that_was_away_for_a_year_brings_back_nothing_that_compaction_remove
     current.meet(&away, |_| ());
     away.meet(&current, |_| ());
     assert!(current.shows(ANN, &kept) && away.shows(ANN, &secret));
-    assert_eq!(commit::store_state(&current.rows).digest, commit::store_state(&away.rows).digest);
+    assert_eq!(service::store_state(&current.rows).digest, service::store_state(&away.rows).digest);
 }
 
 #[test]

@@ -3,10 +3,9 @@
 use super::Primary;
 use crate::mesh::io::Outputs;
 use crate::mesh::replication::repair::{Finished, Pairing};
-use crate::service::commit::Write;
-use crate::service::repair::Finding;
+use crate::replica::repair::Finding;
+use crate::service::Write;
 use crate::wire::repair::Handover;
-use gaggle_base::capability;
 use gaggle_base::id::{HostId, ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
@@ -19,8 +18,7 @@ impl Primary {
 
     /// Starts or continues a repair from a reachable host, if this store can take one.
     pub(crate) fn repair_from(&mut self, now: Instant, host: HostId, pairing: Pairing, out: &mut Outputs) {
-        let state = &self.store_state;
-        if state.version >= capability::REPAIR && state.unheld.is_empty() && self.is_writable() {
+        if self.store_state.unheld.is_empty() && self.is_writable() {
             self.repairs.tick(now, host, pairing, out);
         }
     }
@@ -55,8 +53,6 @@ impl Primary {
             Handover::Entries(batches) => batches.into_iter().take(limits::BATCH_PARTS_MAX).map(Write::Batch).collect(),
             Handover::Rows(chunk) => vec![Write::Repair(chunk)],
         };
-        if self.store_state.version >= capability::REPAIR {
-            self.commit_salvage(writes, out);
-        }
+        self.commit_salvage(writes, out);
     }
 }

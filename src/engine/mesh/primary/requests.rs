@@ -1,18 +1,17 @@
-//! The first stage of a client's request, in either protocol version: the primary rejects it, queues it until its
+//! The first stage of a client's request: the primary rejects it, queues it until its
 //! session token is covered, or passes it to the store.
 
 use super::{AtStore, Primary};
+use crate::dispatch::admission::OperationRequest;
+use crate::dispatch::commands::stored::CommandRequest;
+use crate::dispatch::query::QueryRequest;
 use crate::mesh::io::{Output, Outputs};
 use crate::mesh::requests::waiting_requests::ClientRequest;
-use crate::service::admission::{AdmissionRules, CommandRequest, OperationRequest, Source, WriteRequest};
-use crate::service::answer::QueryRequest;
-use crate::service::commit::Write;
-use crate::service::query::Query;
+use crate::service::Write;
 use crate::social::context::Intent;
+use crate::social::context::{AdmissionRules, Source};
 use crate::wire::client::{Request, RequestBody};
-use gaggle_base::capability;
-use gaggle_base::convert;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Now;
@@ -21,7 +20,6 @@ use gaggle_protocol::model::record::operator_key;
 use gaggle_protocol::model::remote::is_remote_key;
 use gaggle_protocol::model::requests::act::ActTerms;
 use gaggle_protocol::model::requests::command::Action;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
 
 /// Whether a request counts against its account's quota.
@@ -42,7 +40,7 @@ fn frees_space(body: &RequestBody) -> Option<bool> {
 
 /// How many copies a write asks for, if it does not leave that to the cluster.
 fn requested_level(body: &RequestBody) -> Option<AckLevel> {
-    if let RequestBody::Write { ack, .. } | RequestBody::Execute { ack, .. } | RequestBody::Perform { ack, .. } = body {
+    if let RequestBody::Execute { ack, .. } | RequestBody::Perform { ack, .. } = body {
         return *ack;
     }
     None
@@ -84,15 +82,12 @@ impl Primary {
         self.waiting.push(now.mono, request);
     }
 
-    /// Checks a request against the cluster version, the account's quota and the free space.
+    /// Checks a request against the account's quota and the free space.
     fn check_limits(&mut self, now: Now, request: &ClientRequest) -> Result<(), Refusal> {
         let body = &request.request.body;
-        let within_quota =
-            if is_counted(body) { self.budget.check(now.mono, &quota_key(body, request.key)) } else { Ok(()) };
-        if body.action().is_some() && self.store_state.version < capability::COMMANDS {
-            return Err(Reason::OldCluster.into());
+        if is_counted(body) {
+            self.budget.check(now.mono, &quota_key(body, request.key))?;
         }
-        within_quota?;
 
         if !self.is_writable() && self.needs_space(body) {
             return Err(self.disk_full());
@@ -124,27 +119,20 @@ impl Primary {
 
     fn read(&mut self, ClientRequest { client, key, share, request, terms, .. }: ClientRequest, out: &mut Outputs) {
         let Request { number, body, .. } = request;
-        let Some(query) = body.query() else { return debug_assert!(false, "answered by the node") };
+        let RequestBody::Query(query) = body else { return debug_assert!(false, "answered by the node") };
         let length = match self.reads.add((client, number), share, &query) {
             Ok(length) => length,
             Err(refusal) => return self.refuse(client, number, refusal, out),
         };
 
-        let user = UserId::of(&key);
         let high_watermark = self.progress.high_watermark().clone();
-        let readers = self.settings.readers;
-        if let RequestBody::Ask(question) = body {
-            let query = Query { user, question };
-            out.push(Output::Query { client, number, high_watermark, readers, query, length });
-        } else if let RequestBody::Query(query) = body {
-            let mut request = QueryRequest::new(user, query, readers, high_watermark);
-            request.settings = self.settings.site.settings;
-            request.with_accounts = wants_accounts(terms);
-            if request.query.opens_inbox() {
-                request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
-            }
-            out.push(Output::Evaluate { client, number, request, length });
+        let mut request = QueryRequest::new(UserId::of(&key), query, self.settings.readers, high_watermark);
+        request.settings = self.settings.site.settings;
+        request.with_accounts = wants_accounts(terms);
+        if request.query.opens_inbox() {
+            request.stable = self.stability.advance(self.store_state.hlc, &self.progress);
         }
+        out.push(Output::Evaluate { client, number, request, length });
     }
 
     /// Passes a write to the store, and remembers who waits for its outcome.
@@ -184,7 +172,7 @@ impl Primary {
         self.writers.add(share);
     }
 
-    /// The size of a write of any protocol version, and its form for the store. `None` if the request is no write.
+    /// The size of a write, and its form for the store. `None` if the request is no write.
     fn store_write(
         &self,
         key: PublicKey,
@@ -195,10 +183,6 @@ impl Primary {
         let readers = self.settings.readers;
         let site = if body.is_import() { Default::default() } else { self.settings.site };
         Some(match body {
-            RequestBody::Write { id, op, .. } | RequestBody::Import { id, op } => (
-                convert::encode(&op).len(),
-                Write::Operation(OperationRequest { readers, site, ..WriteRequest { key, id, op, rules }.into() }),
-            ),
             RequestBody::Perform { id, command, .. } => (
                 tagged::encode(&command).len(),
                 Write::Command(CommandRequest { key, id, command, rules, terms, site }),
@@ -210,7 +194,6 @@ impl Primary {
                     id,
                     op,
                     rules,
-                    scope: Scope::All,
                     readers,
                     terms,
                     intent: Intent::of(terms),
@@ -221,7 +204,9 @@ impl Primary {
             | RequestBody::Status
             | RequestBody::Health
             | RequestBody::Drain { .. }
-            | RequestBody::Ask(_)
+            | RequestBody::PreviousWrite(_)
+            | RequestBody::PreviousQuery(_)
+            | RequestBody::Retired(_)
             | RequestBody::Query(_)
             | RequestBody::Unsupported => return None,
         })

@@ -3,15 +3,16 @@
 
 use super::{AtStore, Primary, Rendering};
 use crate::dispatch::commands::stored::Performed;
+use crate::dispatch::query::QueryRequest;
 use crate::mesh::io::{Output, Outputs};
 use crate::mesh::requests::pending_acks::{PendingAck, PendingResult};
-use crate::service::answer::QueryRequest;
-use crate::service::commit::WriteOutcome;
+use crate::service::WriteOutcome;
 use crate::wire::client::{Response, ServerFrame, Written};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{ClientId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Instant;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 impl Primary {
     /// Handles a request that the store has committed or rejected. A committed one is charged to its quota, and
@@ -112,12 +113,12 @@ impl Primary {
         &mut self,
         client: ClientId,
         number: u64,
-        result: Result<Response, Refusal>,
+        result: Result<QueryResponse, Refusal>,
     ) -> Result<Response, Refusal> {
-        let Some(Rendering { written, mut outcome }) = self.rendering.remove(&(client, number)) else { return result };
-        if let Ok(Response::Queried(response)) = result {
-            outcome.rendered = Some(response);
-        }
+        let Some(Rendering { written, mut outcome }) = self.rendering.remove(&(client, number)) else {
+            return result.map(Response::Queried);
+        };
+        outcome.rendered = result.ok();
         Ok(Response::Performed(written, outcome))
     }
 

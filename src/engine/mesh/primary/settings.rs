@@ -1,7 +1,7 @@
 //! The part of the topology that a primary needs.
 
 use crate::mesh::replication::retention::Retention;
-use crate::service::admission::AdmissionRules;
+use crate::social::context::AdmissionRules;
 use crate::social::context::SiteRules;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::{AckLevel, PostsKept, Readers, Topology};

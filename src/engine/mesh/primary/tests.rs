@@ -5,15 +5,18 @@ use crate::mesh::io::Length;
 use crate::mesh::replication::retention::Retention;
 use crate::mesh::requests::feeds::NewFeed;
 use crate::mesh::testing::{at, committed, origin, store_state, upto};
-use crate::service::admission::{Accepted, WriteOp};
-use crate::service::commit::{StoreDisk, WriteOutcome};
-use crate::service::post::PostId;
-use crate::service::query::{LiveList, PostList, Question};
+use crate::replica::meta::StoreDisk;
+use crate::service::WriteOutcome;
 use crate::wire::client::{Request, RequestBody};
 use gaggle_base::id::UserId;
 use gaggle_base::id::{FeedId, Seq};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::{PostsKept, Readers};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::{Query, StreamKind, Timeline};
 
 /// The primary of a single host with three entries, all of which are visible.
 fn alone() -> Primary {
@@ -66,7 +69,7 @@ fn probe(primary: &mut Primary, client: u64, number: u64, seen: u64) -> Outputs 
 /// Which requests are handed to the store to read, as client and number.
 fn reads(out: &Outputs) -> Vec<(u64, u64)> {
     let read = |output: &Output| {
-        if let Output::Query { client, number, .. } = output { Some((client.0, *number)) } else { None }
+        if let Output::Evaluate { client, number, .. } = output { Some((client.0, *number)) } else { None }
     };
     out.iter().filter_map(read).collect()
 }
@@ -91,7 +94,7 @@ fn waiting_streams_leave_capacity_for_registered_users() {
         let new = NewFeed {
             id: FeedId(number),
             client: ClientId(number),
-            request: LiveList::Home.into(),
+            request: crate::wire::client::StreamRequest { key: None, kind: StreamKind::Home },
             seen: VersionVector::new(),
             since: upto(seen),
         };
@@ -151,7 +154,7 @@ fn with_unreported_peer() -> (Primary, HostId) {
 #[test]
 fn a_new_primary_delays_reads_until_its_entries_are_visible() {
     let (mut primary, other) = with_unreported_peer();
-    let ask = |number| ask(1, number, 0, RequestBody::Ask(Question::Totals));
+    let ask = |number| ask(1, number, 0, RequestBody::Query(Query::Totals));
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(1), &mut out);
     assert_eq!(out, [], "the other host has not reported yet");
@@ -167,7 +170,7 @@ fn a_new_primary_delays_reads_until_its_entries_are_visible() {
 #[test]
 fn a_request_that_keeps_waiting_is_not_overtaken() {
     let (mut primary, other) = with_unreported_peer();
-    let ask = |number| ask(1, number, 0, RequestBody::Ask(Question::Totals));
+    let ask = |number| ask(1, number, 0, RequestBody::Query(Query::Totals));
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(1), &mut out);
     primary.handle_request(at(200), ask(2), &mut out);
@@ -197,18 +200,18 @@ fn a_users_read_limits_survive_reconnections() {
     let mut primary = alone();
     let mut out = Outputs::new();
     for client in 0..=limits::PERSON_READS_MAX as u64 {
-        let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Ask(Question::Totals)) };
+        let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Query(Query::Totals)) };
         primary.handle_request(at(1), request, &mut out);
         primary.on_client_closed(ClientId(client));
     }
-    let short = out.iter().filter(|output| matches!(output, Output::Query { length: Length::Short, .. }));
+    let short = out.iter().filter(|output| matches!(output, Output::Evaluate { length: Length::Short, .. }));
     assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
 }
 
 /// The client chooses request numbers, and a probe returns at once, so it could release a slow read's slot.
 #[test]
 fn a_probe_cannot_reuse_the_number_of_a_pending_read() {
-    let search = || RequestBody::Ask(Question::Devices);
+    let search = || RequestBody::Query(Query::Devices);
     for bodies in [[search(), RequestBody::PROBE], [RequestBody::PROBE, search()]] {
         let mut primary = alone();
         let mut out = Outputs::new();
@@ -224,13 +227,13 @@ fn a_probe_cannot_reuse_the_number_of_a_pending_read() {
 fn a_revocation_uses_no_quota() {
     let settings = PrimarySettings { bytes_per_day: 1, ..settings(&[]) };
     let mut primary = Primary::new(at(0), settings, store_state(1, Some(origin())));
-    write(&mut primary, 1, WriteOp::revoke_device(UserId([2; 16])));
+    write(&mut primary, 1, Operation::revoke_device(UserId([2; 16])));
     let entry = EntryId { origin: origin(), seq: Seq(4) };
     let accepted = Accepted { entry, hlc: Hlc::ZERO, user: UserId([1; 16]), name: "ann".into() };
     let outcomes = vec![(WriteId((1 << 32) + 1), WriteOutcome::Request(Ok(accepted)))];
     let state = StoreState { vector: upto(4), ..store_state(1, Some(origin())) };
     primary.on_persisted(at(1), committed(outcomes, state), &mut Outputs::new());
-    let password = WriteOp::set_password("new").unwrap();
+    let password = Operation::set_password("new").unwrap();
     assert!(matches!(write(&mut primary, 1, password)[..], [Output::Persist { .. }]));
 }
 
@@ -238,12 +241,12 @@ fn a_revocation_uses_no_quota() {
 #[test]
 fn one_user_cannot_fill_the_write_queues() {
     let max = limits::PERSON_REQUESTS_MAX as u64;
-    let post = || WriteOp::post("hello".parse().unwrap());
+    let post = || Operation::post("hello".parse().unwrap());
     for seen in [3, 4] {
         let mut primary = alone();
         let mut out = Outputs::new();
         let mut repeat = |primary: &mut Primary, client, person| {
-            let body = RequestBody::Write { id: "same".parse().unwrap(), op: post(), ack: None };
+            let body = RequestBody::Execute { id: "same".parse().unwrap(), op: post(), ack: None };
             primary.handle_request(
                 at(1),
                 ClientRequest { share: share_of(person), ..ask(client, 1, seen, body) },
@@ -269,7 +272,7 @@ fn imports_are_exempt_from_the_limit_per_user() {
     let mut primary = alone();
     let mut out = Outputs::new();
     for client in 0..=limits::PERSON_REQUESTS_MAX as u64 {
-        let body = RequestBody::Import { id: "r1".parse().unwrap(), op: WriteOp::post("hello".parse().unwrap()) };
+        let body = RequestBody::Replay { id: "r1".parse().unwrap(), op: Operation::post("hello".parse().unwrap()) };
         primary.handle_request(at(1), ClientRequest { share: share_of(0), ..ask(client, 1, 3, body) }, &mut out);
     }
     assert_eq!(busy(&out), []);
@@ -278,7 +281,7 @@ fn imports_are_exempt_from_the_limit_per_user() {
 #[test]
 fn writes_beyond_the_limit_are_rejected_until_one_finishes() {
     let mut primary = alone();
-    let write = |primary: &mut Primary, client| write(primary, client, WriteOp::post("hello".parse().unwrap()));
+    let write = |primary: &mut Primary, client| write(primary, client, Operation::post("hello".parse().unwrap()));
     let max = u64::try_from(limits::WRITES_WAITING_MAX).unwrap();
     for number in 0..max {
         assert!(matches!(write(&mut primary, number)[..], [Output::Persist { .. }]));
@@ -345,8 +348,8 @@ fn no_sweep_starts_before_the_host_has_an_origin() {
 }
 
 /// Sends a write as this client's request number 1.
-fn write(primary: &mut Primary, client: u64, op: WriteOp) -> Outputs {
-    let body = RequestBody::Write { id: format!("r{client}").parse().unwrap(), op, ack: None };
+fn write(primary: &mut Primary, client: u64, op: Operation) -> Outputs {
+    let body = RequestBody::Execute { id: format!("r{client}").parse().unwrap(), op, ack: None };
     let mut out = Outputs::new();
     primary.handle_request(at(1), ask(client, 1, 3, body), &mut out);
     out
@@ -362,7 +365,7 @@ fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first
         [Output::Persist { id, write: Write::SetOrigin(begun), .. }] if begun == origin => id,
         _ => panic!("{out:?}"),
     };
-    let post = || WriteOp::post("hello".parse().unwrap());
+    let post = || Operation::post("hello".parse().unwrap());
     primary.set_origin(origin, &mut out);
     let id = begins(&out);
     assert_eq!(write(&mut primary, 1, post()), [], "it waits");
@@ -395,7 +398,7 @@ fn a_repeated_write_is_not_charged_again() {
     let mut primary = alone();
     primary.budget = PersonBudget::new(1_000);
     let mut store = |client, entry| {
-        let written = write(&mut primary, client, WriteOp::post("hello".parse().unwrap()));
+        let written = write(&mut primary, client, Operation::post("hello".parse().unwrap()));
         let [Output::Persist { id, .. }] = written[..] else { return false };
         let user = UserId::of(&PublicKey([1; 32]));
         let name = "ann".to_owned();
@@ -408,7 +411,7 @@ fn a_repeated_write_is_not_charged_again() {
     assert!(store(1, 4));
     assert!((2..9).all(|client| store(client, 4)), "they are one post");
     assert!(store(9, 5) && !store(10, 6), "a second post takes the rest");
-    let revoked = write(&mut primary, 11, WriteOp::revoke_device(UserId([2; 16])));
+    let revoked = write(&mut primary, 11, Operation::revoke_device(UserId([2; 16])));
     assert!(matches!(revoked[..], [Output::Persist { .. }]), "a thief may have used it");
 }
 
@@ -416,7 +419,7 @@ fn a_repeated_write_is_not_charged_again() {
 #[test]
 fn a_registration_waits_for_every_host() {
     let [b, c]: [HostId; 2] = ["b", "c"].map(|host| host.parse().unwrap());
-    let answered_after = |op: WriteOp| {
+    let answered_after = |op: Operation| {
         let mut primary = with_peers(&[b, c], store_state(1, Some(origin())));
         let [Output::Persist { id, .. }] = write(&mut primary, 1, op)[..] else { panic!("not written") };
         let entry = EntryId { origin: origin(), seq: Seq(4) };
@@ -436,8 +439,8 @@ fn a_registration_waits_for_every_host() {
         assert!(is_answered(&out), "{out:?}");
         copies
     };
-    assert_eq!(answered_after(WriteOp::register("ann".parse().unwrap())), 3);
-    assert_eq!(answered_after(WriteOp::post("hello".parse().unwrap())), 1, "as the cluster's level says");
+    assert_eq!(answered_after(Operation::register("ann".parse().unwrap())), 3);
+    assert_eq!(answered_after(Operation::post("hello".parse().unwrap())), 1, "as the cluster's level says");
 }
 
 #[test]
@@ -457,7 +460,7 @@ fn the_log_is_truncated_when_it_is_longer_than_it_has_to_be() {
 #[test]
 fn the_disk_reserve_is_for_writes_that_free_space() {
     let mut primary = alone();
-    let mut has = |free: u64, op: WriteOp| {
+    let mut has = |free: u64, op: Operation| {
         let disk = StoreDisk { free, ..StoreDisk::default() };
         let store_state = StoreState { disk, ..primary.store_state().clone() };
         let committed = committed(Vec::new(), store_state);
@@ -468,8 +471,8 @@ fn the_disk_reserve_is_for_writes_that_free_space() {
         assert_eq!(out.is_empty(), free >= limits::DISK_RESERVE * 2, "the store is asked how much room there is now");
         (is_written, primary.is_writable())
     };
-    let post = || WriteOp::post("hello".parse().unwrap());
-    let delete = || WriteOp::delete(PostId { author: UserId([1; 16]), request: "p".parse().unwrap() });
+    let post = || Operation::post("hello".parse().unwrap());
+    let delete = || Operation::delete(PostId { author: UserId([1; 16]), request: "p".parse().unwrap() });
     assert_eq!(has(limits::DISK_RESERVE, post()), (true, true));
     assert_eq!(has(limits::DISK_RESERVE - 1, post()), (false, false));
     assert_eq!(has(0, delete()), (true, false));
@@ -498,8 +501,15 @@ fn a_full_host_does_not_wait_for_the_others_between_trims() {
 fn a_search_cannot_reuse_the_number_of_a_pending_one() {
     let mut primary = alone();
     let mut search = || {
-        let of = PostList::Search("x".into());
-        let body = RequestBody::Ask(Question::Timeline { of, limit: 1, since: None, before: None, after: None });
+        let of = Timeline::Search("x".into());
+        let body = RequestBody::Query(Query::Posts(PostsQuery {
+            of,
+            limit: 1,
+            since: None,
+            before: None,
+            after: None,
+            floor: None,
+        }));
         let mut out = Outputs::new();
         primary.handle_request(at(1), ask(1, 1, 3, body), &mut out);
         out
@@ -538,7 +548,7 @@ fn a_forwarded_entry_does_not_count_as_a_copy_at_its_maker() {
     let copies = |sender: HostId| {
         let mut primary = with_peers(&[b, c], store_state(1, None));
         let mut out = Outputs::new();
-        let batch = crate::service::commit::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
+        let batch = crate::replica::log::EntryBatch { origin: entry.origin, from: Seq(1), entries: vec![vec![0]] };
         for message in [SenderMessage::Open, SenderMessage::Batch { hlc: Hlc::ZERO, batches: vec![batch] }] {
             primary.handle_sender(at(1).mono, "C1".parse().unwrap(), sender, 1, message, &mut out);
         }
@@ -558,9 +568,9 @@ fn other_servers_cannot_take_the_last_space_of_local_users() {
         let mut primary = alone();
         let state = StoreState { disk: StoreDisk { free, ..StoreDisk::default() }, ..primary.store_state().clone() };
         primary.on_persisted(at(1), committed(Vec::new(), state), &mut Outputs::new());
-        let op = WriteOp::post("hello".parse().unwrap());
+        let op = Operation::post("hello".parse().unwrap());
         let mut out = Outputs::new();
-        let body = RequestBody::Write { id: "r".parse().unwrap(), op, ack: None };
+        let body = RequestBody::Execute { id: "r".parse().unwrap(), op, ack: None };
         primary.handle_request(at(1), ClientRequest { key, ..ask(1, 1, 3, body) }, &mut out);
         matches!(out[..], [Output::Persist { .. }])
     };

@@ -13,7 +13,7 @@
 use std::time::Duration;
 
 use crate::mesh::replication::replica_progress::ReplicaProgress;
-use crate::service::commit::{WriteId, WriteOutcome};
+use crate::service::{WriteId, WriteOutcome};
 use crate::social::compaction::CompactionStep;
 use gaggle_base::limits;
 use gaggle_base::time::{Instant, Now, Wall, micros};

@@ -7,9 +7,10 @@
 use crate::mesh::cluster::membership::{self, Membership};
 use crate::mesh::io::{Output, Outputs, ReadId};
 use crate::mesh::replication::replication_sender::{Ids, ReplicationSender};
-use crate::service::commit::{EntryBatch, LogRead, StoreState};
-use crate::service::log_digest::LogDigest;
-use crate::service::snapshot::Chunk;
+use crate::replica::log::{EntryBatch, LogRead};
+use crate::replica::log_digest::LogDigest;
+use crate::replica::meta::StoreState;
+use crate::replica::snapshot::Chunk;
 use crate::wire::heartbeat::{HostRecord, HostView};
 use crate::wire::peer::{PeerMessage, ReceiverMessage};
 use gaggle_base::id::{HostId, ProcessId, VersionVector};

@@ -28,8 +28,8 @@ use std::time::Duration;
 
 use self::round::{Next, Round};
 use crate::mesh::io::{Output, Outputs, WriteSequencer};
-use crate::service::commit::{Write, WriteId, WriteOutcome};
-use crate::service::repair::{Finding, RepairQuery, RepairRequest};
+use crate::replica::repair::{Finding, RepairQuery, RepairRequest};
+use crate::service::{Write, WriteId, WriteOutcome};
 use crate::wire::events::{Event, EventKind};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::RepairMessage;

@@ -33,8 +33,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
 use crate::mesh::io::{Output, Outputs, WriteSequencer};
-use crate::service::commit::{EntryBatch, StoreState, Write, WriteId, WriteOutcome};
-use crate::service::snapshot::{Cursor, Part};
+use crate::replica::log::EntryBatch;
+use crate::replica::meta::Cursor;
+use crate::replica::meta::StoreState;
+use crate::replica::snapshot::Part;
+use crate::service::{Write, WriteId, WriteOutcome};
 use crate::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_base::id::{EntryId, HostId, Origin, ProcessId, VersionVector};
 use gaggle_base::limits;
@@ -139,7 +142,7 @@ impl ReplicationReceiver {
         };
 
         match message {
-            SenderMessage::Open | SenderMessage::Quiet(_) => {}
+            SenderMessage::Open | SenderMessage::Retired(_) => {}
             SenderMessage::Batch { batches, .. } => {
                 if !stream.on_batches(batches, writer, out) {
                     self.close(now, from, out);

@@ -26,9 +26,10 @@ use std::time::Duration;
 
 use self::pace::Pace;
 use crate::mesh::io::{Output, Outputs, ReadId};
-use crate::service::commit::{EntryBatch, LogRead, StoreState};
-use crate::service::log_digest::LogDigest;
-use crate::service::snapshot::{Chunk, Part};
+use crate::replica::log::{EntryBatch, LogRead};
+use crate::replica::log_digest::LogDigest;
+use crate::replica::meta::StoreState;
+use crate::replica::snapshot::{Chunk, Part};
 use crate::wire::peer::{PeerMessage, ReceiverMessage, SenderMessage};
 use gaggle_base::id::{HostId, Origin, ProcessId, Seq, VersionVector};
 use gaggle_base::limits;

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::service::trim::RetentionLimits;
+use crate::replica::trim::RetentionLimits;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{HostId, Origin, Seq, VersionVector};
 use gaggle_base::limits;

@@ -26,7 +26,7 @@ use std::time::Duration;
 use crate::mesh::io::{Output, Outputs, ReadId};
 use crate::mesh::replication::replica_progress::Availability;
 use crate::mesh::share::Share;
-use crate::service::feed::{LiveRead, StreamStep, StreamSubscription};
+use crate::social::timelines::streams::{LiveRead, StreamStep, StreamSubscription};
 use crate::wire::client::{FeedFrame, StreamRequest};
 use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
@@ -196,12 +196,12 @@ impl Feeds {
 
     /// Adds a detached stream.
     pub(crate) fn open(&mut self, now: Instant, new: NewFeed, user: UserId, share: Share) {
-        let NewFeed { id: feed, client, request: StreamRequest { key, kind, scope }, mut seen, since } = new;
+        let NewFeed { id: feed, client, request: StreamRequest { key, kind }, mut seen, since } = new;
         seen.merge(&since);
 
         let readers = if self.has_room_for_anonymous() { self.readers } else { Readers::People };
         let account = if let Share::Person(person) = share { Some(person) } else { None };
-        let subscription = StreamSubscription { feed, user, account, kind, readers, scope, is_for_app: key.is_some() };
+        let subscription = StreamSubscription { feed, user, account, kind, readers, is_for_app: key.is_some() };
         self.feeds.insert(feed, Feed { client, share, subscription, unwritten: 0 });
         self.counts.add(share);
 
@@ -410,7 +410,7 @@ impl Feeds {
                 // The token covers only entries that the stream has passed and that are visible here. A cursor comes
                 // from the client, and may name entries that do not exist.
                 let token = SessionToken { vector: cursor.common(&seen.vector), hlc: seen.hlc };
-                let frame = FeedFrame::in_scope(feed.subscription.scope, events, cursor.clone(), token);
+                let frame = FeedFrame::Events { events, cursor: cursor.clone(), token };
                 out.push(Output::Feed { feed: step.feed, frame });
             }
             Err(error) if error.code == ErrorCode::NotRegistered && feed.subscription.readers != self.readers => {

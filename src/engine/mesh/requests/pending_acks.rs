@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::mesh::replication::replica_progress::ReplicaProgress;
 use crate::mesh::share::Share;
-use crate::service::admission::Accepted;
 use crate::wire::client::Outcome;
 use gaggle_base::id::{ClientId, EntryId, Seq, UserId, VersionVector};
 use gaggle_base::topology::AckLevel;
+use gaggle_protocol::model::requests::accepted::Accepted;
 
 /// A committed write whose client has no response yet.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::mesh::cluster::membership::Membership;
-use crate::service::commit::StoreState;
+use crate::replica::meta::StoreState;
 use crate::wire::heartbeat::HostView;
 use gaggle_base::id::{HostId, VersionVector};
 use gaggle_base::limits;

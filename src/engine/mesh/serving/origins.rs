@@ -32,7 +32,7 @@ use rand_chacha::rand_core::RngCore;
 use super::{Leadership, Serving, State};
 use crate::mesh::damage::Replacement;
 use crate::mesh::io::{Output, Outputs};
-use crate::service::commit::StoreState;
+use crate::replica::meta::StoreState;
 use crate::wire::events::{Event, EventKind};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{HostId, Origin, Seq, VersionVector};

@@ -3,8 +3,8 @@
 use super::*;
 use crate::mesh::cluster::membership::ViewSource;
 use crate::mesh::testing::{at, committed, id, pair, record, store_state, two_hosts};
-use crate::service::commit::{Write, WriteId, WriteOutcome};
-use crate::service::snapshot::Cursor;
+use crate::replica::meta::Cursor;
+use crate::service::{Write, WriteId, WriteOutcome};
 use crate::wire::heartbeat::{Duty, Heartbeat, HostRecord, Life};
 use gaggle_base::id::{Origin, Seq};
 use gaggle_base::time::Hlc;

@@ -3,19 +3,18 @@
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
 use crate::replica::rows::Table;
-use crate::service::admission::AdmissionResult;
-use crate::service::commit::{Write, WriteOutcome};
+use crate::service::AdmissionResult;
 use crate::service::testing::host::{Host, key, user};
+use crate::service::{Write, WriteOutcome};
 use crate::social::timelines::streams::{StreamSubscription, advance_streams};
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, StreamKind, Timeline};
 use gaggle_protocol::model::requests::response::{NotificationKind, PostView, QueryResponse, StreamEvent};
 use gaggle_protocol::model::text::compose;
 
@@ -34,11 +33,11 @@ pub(crate) fn text(text: &str) -> PostText {
 }
 
 pub(crate) fn new_post(visibility: Visibility, words: &str) -> NewPost {
-    build!(NewPost { visibility: Some(visibility), ..NewPost::new(text(words)) })
+    NewPost { visibility: Some(visibility), ..NewPost::new(text(words)) }
 }
 
 pub(crate) fn reply(to: &PostId, visibility: Visibility, words: &str) -> NewPost {
-    build!(NewPost { reply_to: Some(to.clone()), ..new_post(visibility, words) })
+    NewPost { reply_to: Some(to.clone()), ..new_post(visibility, words) }
 }
 
 pub(crate) fn mark(collection: Collection, post: &PostId) -> Operation {
@@ -74,7 +73,7 @@ pub(crate) fn club() -> Host {
 /// [`club`] at cluster version 10.
 pub(crate) fn current_club() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(gaggle_base::limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     host
 }
 
@@ -94,7 +93,7 @@ pub(crate) fn merge(one: &mut Host, other: &mut Host) {
 }
 
 pub(crate) fn upgrade_to_6(host: &mut Host) {
-    host.write(Write::RaiseVersion(limits::VERSION_6));
+    host.write(Write::RaiseVersion(6));
 }
 
 /// [`club`] at cluster version 6, which introduced the current rules for parsing text.
@@ -116,8 +115,7 @@ pub(crate) fn follow_tag(tag: &str, value: Value) -> Operation {
 impl Host {
     /// Sends an operation with this request id.
     pub(crate) fn request(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
-        let mut request =
-            OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone(), Scope::All);
+        let mut request = OperationRequest::from_parts(key(who), id.parse().unwrap(), op, self.rules.clone());
         request.site = self.site;
         let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else { panic!("not a result") };
         result
@@ -143,7 +141,7 @@ impl Host {
     #[track_caller]
     pub(crate) fn run_as_operator(&mut self, op: Operation) {
         let id = self.fresh_id().parse().unwrap();
-        let request = OperationRequest::from_parts(operator_key(), id, op, self.rules.clone(), Scope::All);
+        let request = OperationRequest::from_parts(operator_key(), id, op, self.rules.clone());
         let outcome = self.write(Write::Operation(request));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
     }
@@ -155,20 +153,20 @@ impl Host {
         PostId { author: user(who), request: id.parse().unwrap() }
     }
 
-    pub(crate) fn evaluate(&self, key: UserId, scope: Scope, query: Query) -> Result<QueryResponse, Refusal> {
+    pub(crate) fn evaluate(&self, key: UserId, query: Query) -> Result<QueryResponse, Refusal> {
         let high_watermark = self.store_state().vector;
-        QueryRequest { scope, ..QueryRequest::new(key, query, Readers::Everybody, high_watermark) }.evaluate(&self.rows)
+        QueryRequest::new(key, query, Readers::Everybody, high_watermark).evaluate(&self.rows)
     }
 
     #[track_caller]
     pub(crate) fn response(&self, who: u8, query: Query) -> QueryResponse {
-        self.evaluate(user(who), Scope::All, query).unwrap()
+        self.evaluate(user(who), query).unwrap()
     }
 
     /// A timeline, which is empty if its post is unknown.
     #[track_caller]
     pub(crate) fn views(&self, who: u8, of: Timeline) -> Vec<PostView> {
-        match self.evaluate(user(who), Scope::All, page(of)) {
+        match self.evaluate(user(who), page(of)) {
             Ok(QueryResponse::Posts { posts, .. }) => posts,
             Err(refusal) if refusal.code == ErrorCode::UnknownPost => Vec::new(),
             other => panic!("{other:?}"),
@@ -197,7 +195,7 @@ impl Host {
     }
 
     /// The events of a stream after a cursor.
-    pub(crate) fn events(&self, who: u8, scope: Scope, kind: StreamKind, since: &VersionVector) -> Vec<StreamEvent> {
+    pub(crate) fn events(&self, who: u8, kind: StreamKind, since: &VersionVector) -> Vec<StreamEvent> {
         let stream = StreamSubscription {
             is_for_app: false,
             feed: FeedId(1),
@@ -205,7 +203,6 @@ impl Host {
             account: None,
             kind,
             readers: Readers::Everybody,
-            scope,
         };
         let upto = self.store_state().vector;
         let (steps, cursor) = advance_streams(&self.rows, since, &upto, &[stream]);

@@ -1,18 +1,20 @@
 //! Random entries from three hosts, whose request ids, names and records collide.
 
+use gaggle_protocol::model::posts::post::Change;
 use proptest::prelude::*;
 
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::post::{Post, PostId};
-use crate::service::register::Register;
-use crate::service::revision::Revision;
-use crate::service::set::{Set, Setting, Subject, Value};
+use crate::replica::trim::Trim;
 use crate::service::testing::host::{entry, follow_payload, key, origin, own_entry, user};
-use crate::service::trim::Trim;
+use crate::social::tables::schema::Entry;
 use gaggle_base::id::{PostText, RequestId, UserId};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Revision;
+use gaggle_protocol::model::posts::post::{Post, PostId};
 use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::users::account::Register;
 
 /// A step of the clock is a day and a half, so that ids are forgotten within a dozen of them.
 const STEP: u64 = 36 * 3_600 * 1_000_000;
@@ -47,23 +49,38 @@ pub(crate) fn entries(recipes: &[Recipe]) -> Vec<Entry> {
         let value = if request % 2 == 0 { Value::On } else { Value::Off };
         let text = format!("#tag{} @ann", detail % 2).parse::<PostText>().unwrap();
         let op = match kind {
-            5 => Payload::Post(Post { text, reply_to: Some(post(*detail % 3 + 1)), presentation: None }),
-            6 => Payload::Set(Set { setting: Setting::Boost, subject: Subject::Post(post(*detail % 3 + 1)), value }),
-            7 => Payload::Revision(Revision { post: post(*who), text: Some(text), presentation: None }),
-            8 => Payload::Revision(Revision { post: post(*who), text: None, presentation: None }),
+            5 => Payload::Post(Post {
+                text,
+                reply_to: Some(post(*detail % 3 + 1)),
+                presentation: None,
+                extension: Default::default(),
+            }),
+            6 => Payload::Record(Record {
+                collection: Collection::Boost,
+                key: RecordKey::Post(post(*detail % 3 + 1)),
+                value,
+            }),
+            7 => Payload::Revision(Revision {
+                post: post(*who),
+                change: Change { text: Some(text), presentation: None, ..Change::default() },
+            }),
+            8 => Payload::Revision(Revision {
+                post: post(*who),
+                change: Change { text: None, presentation: None, ..Change::default() },
+            }),
             0 => Payload::Register(Register { key: key(*who), name: names[usize::from(detail % 3)].parse().unwrap() }),
             1 => follow_payload(user(*detail), Value::On),
             2 => follow_payload(user(*detail), Value::Off),
             9 => {
                 let set = match detail {
-                    0 => Set { setting: Setting::Remove, subject: Subject::Post(post(*who)), value },
-                    _ => Set { setting: Setting::Suspend, subject: Subject::Person(user(*detail)), value },
+                    0 => Record { collection: Collection::Remove, key: RecordKey::Post(post(*who)), value },
+                    _ => Record { collection: Collection::Suspend, key: RecordKey::Account(user(*detail)), value },
                 };
                 let by = UserId::of(&operator_key());
                 let seq = seqs[host];
                 made.push(Entry {
                     user: by,
-                    ..entry(["a", "b", "c"][host], seq, hlc, 0, &id(*request), Payload::Set(set))
+                    ..entry(["a", "b", "c"][host], seq, hlc, 0, &id(*request), Payload::Record(set))
                 });
                 continue;
             }
@@ -72,7 +89,7 @@ pub(crate) fn entries(recipes: &[Recipe]) -> Vec<Entry> {
                 made.push(own_entry(["a", "b", "c"][host], seqs[host], hlc, Payload::Trim(Trim { before })));
                 continue;
             }
-            _ => Payload::Post(Post::new(format!("text {}", detail % 2).parse().unwrap())),
+            _ => Payload::Post(Post::from_parts(format!("text {}", detail % 2).parse().unwrap(), Default::default())),
         };
         made.push(entry(["a", "b", "c"][host], seqs[host], hlc, *who, &id(*request), op));
     }

@@ -5,18 +5,17 @@ use minicbor::Decode;
 
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::commands::stored::{CommandRequest, Performed};
+use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{RowsMut, Table};
 use crate::replica::snapshot::Part;
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::snapshot;
-use crate::service::tables::Tables;
+use crate::service;
 use crate::service::testing::club::{ANN, BOB, CAT, text};
 use crate::service::testing::host::{Host, user};
+use crate::service::{Write, WriteOutcome};
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::tables::{derived, records};
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{PublicKey, UserId};
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
@@ -28,7 +27,7 @@ use gaggle_protocol::model::record::{RecordKey, Value, operator_id, operator_key
 use gaggle_protocol::model::remote::{Body, BodyPart, RemoteActor, RemoteContent, RemotePost, remote_id, remote_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope};
+use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
 pub(crate) const BASE: &str = "https://here.example";
@@ -106,14 +105,14 @@ impl Remote<'_> {
 /// A host at version 12 that holds what `first` does, if there is one, and has its derived rows.
 pub(crate) fn current(name: &str, first: Option<&Host>) -> Host {
     let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
-    host.write(Write::RaiseVersion(limits::VERSION_12));
+    host.write(Write::RaiseVersion(12));
     first.into_iter().for_each(|first| host.pull(first));
     indexed(host)
 }
 
 /// Builds the derived rows of a host.
 pub(crate) fn indexed(mut host: Host) -> Host {
-    while derived::is_due(&host.rows, crate::replica::meta::version(&host.rows).max(limits::VERSION_12)) {
+    while derived::is_due(&host.rows) {
         host.write(Write::Index);
     }
     host
@@ -144,13 +143,13 @@ pub(crate) fn connected() -> Host {
 /// [`connected`] at version 13.
 pub(crate) fn connected_at_13() -> Host {
     let mut host = connected();
-    host.write(Write::RaiseVersion(limits::VERSION_13));
+    host.write(Write::RaiseVersion(13));
     indexed(host)
 }
 
 /// The same host at version 14.
 pub(crate) fn upgraded(mut host: Host) -> Host {
-    host.write(Write::RaiseVersion(limits::VERSION_14));
+    host.write(Write::RaiseVersion(14));
     indexed(host)
 }
 
@@ -167,7 +166,7 @@ pub(crate) fn inboxes(all: &[Remote<'_>]) -> Vec<String> {
 /// A snapshot with one request in each part.
 pub(crate) fn snapshot_parts(host: &Host) -> Vec<Part> {
     let part = |at: Vec<u8>| {
-        let chunk = snapshot::read_chunk(&host.rows, &at, 1);
+        let chunk = service::read_chunk(&host.rows, &at, 1);
         Part { at, bytes: chunk.bytes, next: chunk.next, vector: host.store_state().vector }
     };
     std::iter::successors(Some(part(Vec::new())), |last| last.next.clone().map(part)).collect()
@@ -294,8 +293,7 @@ impl Host {
         for (key, bytes) in parts {
             let op = Operation::set(Collection::RemotePart, RecordKey::Id(key), Value::of(&bytes));
             let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
-            let request =
-                OperationRequest::from_parts(from.key(), self.fresh_id().parse().unwrap(), op, rules, Scope::All);
+            let request = OperationRequest::from_parts(from.key(), self.fresh_id().parse().unwrap(), op, rules);
             assert!(matches!(self.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
         }
     }
@@ -318,7 +316,7 @@ impl Host {
 
     #[track_caller]
     pub(crate) fn federation<T: for<'a> Decode<'a, ()>>(&self, query: FederationQuery) -> T {
-        let response = self.evaluate(operator_id(), Scope::All, Query::Federation(query));
+        let response = self.evaluate(operator_id(), Query::Federation(query));
         let Ok(QueryResponse::Value(value)) = response else { panic!("{response:?}") };
         value.get().unwrap()
     }

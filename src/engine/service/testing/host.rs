@@ -1,21 +1,26 @@
 //! One host on tables in memory, and builders for its entries. Users are numbered, and each number has a key.
 
+use crate::dispatch::admission::OperationRequest;
 use crate::replica::digest::Digested;
+use crate::replica::log::EntryBatch;
+use crate::replica::memory_tables::Tables;
 use crate::replica::meta::Meta;
+use crate::replica::meta::{StoreState, WriterMark};
 use crate::replica::rows::{Table, delete_range};
-use crate::service::admission::{Accepted, AdmissionResult, AdmissionRules, WriteOp, WriteRequest};
-use crate::service::commit::{
-    Committed, EntryBatch, StoreState, Write, WriteId, WriteOutcome, WriterMark, commit, take_epoch,
-};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::post::Post;
-use crate::service::set::{Set, Setting, Subject, Value};
-use crate::service::tables::Tables;
+use crate::service::AdmissionResult;
+use crate::service::{Committed, Write, WriteId, WriteOutcome, commit, take_epoch};
+use crate::social::context::AdmissionRules;
 use crate::social::context::SiteRules;
+use crate::social::tables::schema::Entry;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, Epoch, Origin, ProcessId, PublicKey, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::operation::Operation;
 
 impl Tables {
     /// Returns a copy with only the rows that the digest covers. Converged hosts agree on those.
@@ -31,11 +36,7 @@ impl Tables {
         let before = Meta::load(self);
         let mut digested = Digested::new(self, Table::Posts);
         let mut after = before.clone();
-        crate::replica::merge::apply(
-            &mut digested,
-            &mut after.trim,
-            &crate::social::tables::schema::Entry::from(entry.clone()),
-        );
+        crate::replica::merge::apply(&mut digested, &mut after.trim, entry);
         after.digest = digested.after(before.digest);
         after.save(&before, self);
     }
@@ -66,6 +67,8 @@ pub(crate) fn entry(host: &str, seq: u64, hlc: u64, who: u8, request: &str, payl
         request: request.parse().unwrap(),
         after: VersionVector::new(),
         payload,
+        backdated: None,
+        is_late_act: false,
     }
 }
 
@@ -73,24 +76,41 @@ pub(crate) fn entry(host: &str, seq: u64, hlc: u64, who: u8, request: &str, payl
 pub(crate) fn own_entry(host: &str, seq: u64, hlc: u64, payload: Payload) -> Entry {
     let request = RequestId::of_trim();
     let id = EntryId { origin: origin(host), seq: Seq(seq) };
-    Entry { id, hlc: Hlc(hlc), user: UserId::NOBODY, request, after: VersionVector::new(), payload }
+    Entry {
+        id,
+        hlc: Hlc(hlc),
+        user: UserId::NOBODY,
+        request,
+        after: VersionVector::new(),
+        payload,
+        backdated: None,
+        is_late_act: false,
+    }
 }
 
 /// The payload that follows or unfollows an account.
 pub(crate) fn follow_payload(followee: UserId, value: Value) -> Payload {
-    Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(followee), value })
+    Payload::Record(Record { collection: Collection::Follow, key: RecordKey::Account(followee), value })
 }
 
 /// The first entries in the log of host `b`, all of them posts by user 1.
 pub(crate) fn first_posts(count: u64) -> Vec<Entry> {
-    let post =
-        |n: u64| entry("b", n, n * 10, 1, &format!("r{n}"), Payload::Post(Post::new(format!("p{n}").parse().unwrap())));
+    let post = |n: u64| {
+        entry(
+            "b",
+            n,
+            n * 10,
+            1,
+            &format!("r{n}"),
+            Payload::Post(Post::from_parts(format!("p{n}").parse().unwrap(), Default::default())),
+        )
+    };
     (1..=count).map(post).collect()
 }
 
-/// The version 1 write that publishes this text.
-pub(crate) fn say(text: &str) -> WriteOp {
-    WriteOp::post(text.parse().unwrap())
+/// The write that publishes this text.
+pub(crate) fn say(text: &str) -> Operation {
+    Operation::post(text.parse().unwrap())
 }
 
 /// The error code of a write that must have been rejected.
@@ -109,6 +129,17 @@ pub(crate) struct Host {
     pub(crate) requests: u32,
 }
 
+impl Entry {
+    /// Its canonical bytes, whether or not it is valid.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        gaggle_base::convert::encode(self)
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, crate::replica::entry::EntryError> {
+        crate::replica::entry::decode(bytes)
+    }
+}
+
 /// A replication batch from the log of `host`, which starts at sequence number `from`.
 pub(crate) fn batch(host: &str, from: u64, entries: &[Entry]) -> EntryBatch {
     EntryBatch { origin: origin(host), from: Seq(from), entries: entries.iter().map(Entry::encode).collect() }
@@ -116,14 +147,9 @@ pub(crate) fn batch(host: &str, from: u64, entries: &[Entry]) -> EntryBatch {
 
 impl Host {
     pub(crate) fn new(name: &str, wall: u64) -> Self {
-        Self::begun_by_version(name, wall, 1)
-    }
-
-    /// A host whose first process understood this version.
-    pub(crate) fn begun_by_version(name: &str, wall: u64, version: u16) -> Self {
         let mut rows = Tables::default();
         let process: ProcessId = "P".parse().unwrap();
-        let epoch = take_epoch(&mut rows, &WriterMark { process, pid: 1, version }).epoch;
+        let epoch = take_epoch(&mut rows, &WriterMark { process, pid: 1, version: crate::wire::VERSION }).epoch;
         let mut host = Self {
             rows,
             epoch,
@@ -148,38 +174,38 @@ impl Host {
         self.commit(vec![write]).outcomes.pop().unwrap().1
     }
 
-    /// Sends a version 1 write with this request id.
-    pub(crate) fn try_ask(&mut self, who: u8, id: &str, op: WriteOp) -> AdmissionResult {
+    /// Sends a write with this request id.
+    pub(crate) fn try_ask(&mut self, who: u8, id: &str, op: Operation) -> AdmissionResult {
         self.try_ask_by(key(who), id, op)
     }
 
-    pub(crate) fn try_ask_by(&mut self, key: PublicKey, id: &str, op: WriteOp) -> AdmissionResult {
-        let request = WriteRequest { key, id: id.parse().unwrap(), op, rules: self.rules.clone() };
-        let WriteOutcome::Request(result) = self.write(Write::Request(request)) else {
+    pub(crate) fn try_ask_by(&mut self, key: PublicKey, id: &str, op: Operation) -> AdmissionResult {
+        let request = OperationRequest::from_parts(key, id.parse().unwrap(), op, self.rules.clone());
+        let WriteOutcome::Request(result) = self.write(Write::Operation(request)) else {
             panic!("not the outcome of a request")
         };
         result
     }
 
-    /// Sends a version 1 write with a new request id, and expects it to be accepted.
-    pub(crate) fn ask(&mut self, who: u8, op: WriteOp) -> Accepted {
+    /// Sends a write with a new request id, and expects it to be accepted.
+    pub(crate) fn ask(&mut self, who: u8, op: Operation) -> Accepted {
         self.requests += 1;
         let id = format!("{}-{}", self.origin, self.requests);
         self.try_ask(who, &id, op).unwrap()
     }
 
     pub(crate) fn register(&mut self, who: u8, name: &str) -> Accepted {
-        self.ask(who, WriteOp::register(name.parse().unwrap()))
+        self.ask(who, Operation::register(name.parse().unwrap()))
     }
 
     /// Follows an account.
     pub(crate) fn join(&mut self, who: u8, name: &str) -> Accepted {
-        self.ask(who, WriteOp::join(name))
+        self.ask(who, Operation::follow(name))
     }
 
     /// Unfollows an account.
     pub(crate) fn leave(&mut self, who: u8, name: &str) -> Accepted {
-        self.ask(who, WriteOp::leave(name))
+        self.ask(who, Operation::unfollow(name))
     }
 
     pub(crate) fn post(&mut self, who: u8, text: &str) -> Accepted {
@@ -187,7 +213,7 @@ impl Host {
     }
 
     pub(crate) fn store_state(&self) -> StoreState {
-        crate::service::commit::store_state(&self.rows)
+        crate::service::store_state(&self.rows)
     }
 
     /// Replicates every entry that `other` holds and this host lacks.
@@ -201,7 +227,7 @@ impl Host {
     pub(crate) fn missing_batches(&self, other: &Self) -> Vec<Write> {
         let held = self.store_state().vector;
         let after: Vec<_> = other.store_state().vector.iter().map(|(origin, _)| (origin, held.get(origin))).collect();
-        let chunk = crate::service::log::read_log(&other.rows, &after, usize::MAX);
+        let chunk = crate::service::read_log(&other.rows, &after, usize::MAX);
         assert_eq!(chunk.cut, []);
         chunk.batches.into_iter().map(Write::Batch).collect()
     }

@@ -1,19 +1,23 @@
 //! Random logs of posts and their retries, and the home timeline that they must produce.
 
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::Timeline;
 use proptest::prelude::*;
 
 use crate::replica::rows::Rows;
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::{Entry, Timestamp};
-use crate::service::kind::Payload;
-use crate::service::post::Post;
-use crate::service::query::{Answer, Query, Question, ShownPost};
 use crate::service::testing::host::{Host, batch, entry, origin, user};
-use crate::service::testing::v1::answer;
+use crate::service::testing::public_site::answer;
+use crate::service::{Write, WriteOutcome};
+use crate::social::tables::schema::Entry;
 use gaggle_base::id::{Seq, VersionVector};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
+use gaggle_protocol::order::Timestamp;
 
 pub(crate) struct Page {
-    pub(crate) posts: Vec<ShownPost>,
+    pub(crate) posts: Vec<PostView>,
     pub(crate) more: bool,
     pub(crate) cursor: VersionVector,
 }
@@ -27,14 +31,16 @@ pub(crate) fn timeline(
     before: Option<Timestamp>,
     of: Option<&str>,
 ) -> Page {
-    let of = of.map(ToOwned::to_owned).into();
+    let of = of.map_or(Timeline::Home, |name| Timeline::By(name.to_owned()));
     let query =
-        Query { user: user(1), question: Question::Timeline { of, limit, since: since.cloned(), before, after: None } };
-    let Answer::Posts { posts, more, cursor } = answer(rows, shown, &query).unwrap() else { panic!("not posts") };
+        (user(1), Query::Posts(PostsQuery { of, limit, since: since.cloned(), before, after: None, floor: None }));
+    let QueryResponse::Posts { posts, more, cursor, .. } = answer(rows, shown, &query).unwrap() else {
+        panic!("not posts")
+    };
     Page { posts, more, cursor }
 }
 
-pub(crate) fn texts(posts: &[ShownPost]) -> Vec<&str> {
+pub(crate) fn texts(posts: &[PostView]) -> Vec<&str> {
     posts.iter().map(|post| post.text.as_str()).collect()
 }
 
@@ -51,7 +57,7 @@ pub(crate) fn logs(recipes: &[Recipe]) -> Vec<Vec<Entry>> {
     host.join(1, "bob");
     host.join(1, "carl");
     let after = [(host.origin, Seq::ZERO)];
-    let batch = crate::service::log::read_log(&host.rows, &after, usize::MAX).batches.remove(0);
+    let batch = crate::service::read_log(&host.rows, &after, usize::MAX).batches.remove(0);
     let start = batch.entries.iter().map(|bytes| Entry::decode(bytes).unwrap()).collect();
     let mut logs: Vec<Vec<Entry>> = vec![start, vec![], vec![]];
     let mut made: Vec<(u8, String)> = Vec::new();
@@ -61,7 +67,7 @@ pub(crate) fn logs(recipes: &[Recipe]) -> Vec<Vec<Entry>> {
         made.push((who, id.clone()));
         let log = &mut logs[usize::from(*host)];
         let hlc = 1_000_000 + (at as u64 + 7 * u64::from(*host)) * 10;
-        let op = Payload::Post(Post::new(id.parse().unwrap()));
+        let op = Payload::Post(Post::from_parts(id.parse().unwrap(), Default::default()));
         log.push(entry(["a", "b", "c"][usize::from(*host)], log.len() as u64 + 1, hlc, who, &id, op));
     }
     logs
@@ -107,7 +113,7 @@ pub(crate) fn expected(logs: &[Vec<Entry>]) -> Vec<String> {
     ids
 }
 
-pub(crate) fn sorted_ids(posts: &[ShownPost]) -> Vec<String> {
+pub(crate) fn sorted_ids(posts: &[PostView]) -> Vec<String> {
     let mut ids: Vec<String> = posts.iter().map(|post| post.id.to_string()).collect();
     ids.sort();
     ids

@@ -3,7 +3,6 @@
 use crate::service::testing::scale::{
     OPERATOR, Site, mark, name, newest, private, quote, register, relate, text, user,
 };
-use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
@@ -104,15 +103,15 @@ fn account_lists(post: &PostId) -> impl Iterator<Item = Case<Query>> {
         [
             (format!("{label} by id"), 0, Query::related(list.clone(), PAGE)),
             (format!("newest {label}"), 0, by_time(newest(PAGE))),
-            (format!("oldest {label}"), 0, by_time(build!(TimeRange { from_oldest: true, ..newest(PAGE) }))),
+            (format!("oldest {label}"), 0, by_time(TimeRange { from_oldest: true, ..newest(PAGE) })),
         ]
     })
 }
 
 fn others(post: &PostId, now: Wall) -> Vec<(&'static str, Query)> {
-    let names = |part| Query::new_names(part, String::new());
-    let trends = |kind| Query::new_trends(kind, now, 0, PAGE);
-    let directory = |order| Query::new_directory(order, 1, PAGE);
+    let names = |part| Query::Names { part, after: String::new() };
+    let trends = |kind| Query::Trends { kind, now, offset: 0, limit: PAGE };
+    let directory = |order| Query::Directory { order, offset: 1, limit: PAGE };
     vec![
         ("who am I", Query::WhoAmI),
         ("all names", names(ListPart::Users)),
@@ -122,8 +121,8 @@ fn others(post: &PostId, now: Wall) -> Vec<(&'static str, Query)> {
         ("other profile", Query::Profile(Some(name(1)))),
         ("profiles", Query::Profiles(vec![name(0), name(1)])),
         ("devices", Query::Devices),
-        ("account search", Query::new_search_accounts(format!("u {}", name(1)), String::new())),
-        ("display name search", Query::new_search_accounts("ZOE".into(), String::new())),
+        ("account search", Query::SearchAccounts { text: format!("u {}", name(1)), after: String::new() }),
+        ("display name search", Query::SearchAccounts { text: "ZOE".into(), after: String::new() }),
         ("notifications", Query::notifications(PAGE)),
         ("relationships", Query::Relationships(vec![name(1), name(2)])),
         ("record", Query::Record(Collection::About, RecordKey::Own)),

@@ -1,7 +1,7 @@
 //! Rebuilds requests from loose rows, as the salvage of a damaged store does.
 
 use crate::replica::rows::Table;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::salvage::{Carved, VisitRow, Wanted};
 use crate::service::testing::host::Host;
 

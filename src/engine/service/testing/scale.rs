@@ -7,19 +7,19 @@ use crate::dispatch::query::QueryRequest;
 use crate::replica::caching::cache::Cache;
 use crate::replica::memory_tables::{Tables, Transaction};
 use crate::replica::rows::{Changed, Rows, RowsMut, RowsVersion, Table, Walk};
-use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};
 use crate::service::testing::host::Host;
+use crate::service::{Write, WriteId, WriteOutcome, commit_in_blocks};
 use crate::social::context::Source;
 use crate::social::counts::verify;
 use gaggle_base::id::{PostText, PublicKey, RequestId, UserId};
+use gaggle_base::limits;
 use gaggle_base::topology::Readers;
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, operator_key};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{PostsQuery, Query, Scope, TimeRange, Timeline};
+use gaggle_protocol::model::requests::query::{PostsQuery, Query, TimeRange, Timeline};
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 /// The number that stands for the operators.
@@ -52,15 +52,15 @@ pub(crate) fn poll() -> Poll {
 }
 
 pub(crate) fn with_poll() -> Operation {
-    Operation::Post(build!(NewPost { poll: Some(Box::new(poll())), ..NewPost::new(text("well? #vote")) }))
+    Operation::Post(NewPost { poll: Some(Box::new(poll())), ..NewPost::new(text("well? #vote")) })
 }
 
 pub(crate) fn private(words: &str) -> Operation {
-    Operation::Post(build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text(words)) }))
+    Operation::Post(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text(words)) })
 }
 
 pub(crate) fn quote(post: &PostId) -> Operation {
-    Operation::Post(build!(NewPost { quote: Some(post.clone()), ..NewPost::new(text("look")) }))
+    Operation::Post(NewPost { quote: Some(post.clone()), ..NewPost::new(text("look")) })
 }
 
 pub(crate) fn mark(collection: Collection, post: &PostId) -> Operation {
@@ -72,7 +72,7 @@ pub(crate) fn relate(collection: Collection, who: u32) -> Operation {
 }
 
 pub(crate) fn newest(limit: u32) -> TimeRange {
-    build!(TimeRange { limit, ..TimeRange::ALL })
+    TimeRange { limit, ..TimeRange::ALL }
 }
 
 /// Rows that count each seek, visit and write, and that report their changes to a cache.
@@ -186,7 +186,7 @@ impl Site {
     pub(crate) fn write(&mut self, who: u32, op: Operation) -> Write {
         self.host.requests += 1;
         let id = op.fixed_id().unwrap_or_else(|| self.last_id());
-        Write::Operation(OperationRequest::from_parts(key(who), id, op, self.host.rules.clone(), Scope::All))
+        Write::Operation(OperationRequest::from_parts(key(who), id, op, self.host.rules.clone()))
     }
 
     #[track_caller]
@@ -230,7 +230,7 @@ impl Site {
     #[track_caller]
     pub(crate) fn assert_exact(&self) {
         assert_eq!(verify(&self.host.rows), Some(Vec::new()));
-        assert_eq!(self.host.store_state().digest, crate::service::digest_of(&self.host.rows));
+        assert_eq!(self.host.store_state().digest, crate::replica::digest::digest_of(&self.host.rows));
     }
 
     /// The rows that a backup holds.
@@ -238,7 +238,7 @@ impl Site {
         let mut rows = self.host.rows.clone();
         let local = rows.table(Table::Meta).into_iter().map(|(key, _)| key);
         local
-            .filter(|key| crate::service::search_index::has_row(Table::Meta, key))
+            .filter(|key| crate::social::search::index::has_row(Table::Meta, key))
             .for_each(|key| rows.delete(Table::Meta, &key));
         rows
     }

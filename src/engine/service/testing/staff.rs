@@ -4,12 +4,11 @@ use super::federation::{DAY, connected, current, indexed};
 use super::host::{Host, key, user};
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::replica::request_age;
-use crate::service::commit::{Write, WriteOutcome};
+use crate::service::{Write, WriteOutcome};
 use crate::social::compaction::CompactionStep;
 use crate::social::context::{AdmissionRules, Source};
 use crate::social::moderation;
 use gaggle_base::id::{RequestId, UserId};
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
 use gaggle_protocol::model::requests::act::ActTerms;
@@ -23,7 +22,7 @@ pub(crate) fn hosts() -> [Host; 2] {
     let first = connected();
     let second = current("b", Some(&first));
     [first, second].map(|mut host| {
-        host.write(Write::RaiseVersion(limits::VERSION_15));
+        host.write(Write::RaiseVersion(15));
         indexed(host)
     })
 }

@@ -1,22 +1,27 @@
 //! The rules that all writes share: error codes, retries (P2), partitions and the cluster version.
 
-use crate::service::admission::{WriteOp, WriteRequest};
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::post::PostId;
-use crate::service::query::{Answer, PostList, Query, Question};
-use crate::service::set::{Setting, Value};
+use crate::dispatch::admission::OperationRequest;
 use crate::service::testing::host::{Host, key, refused, user};
-use crate::service::testing::v1::three_users;
+use crate::service::testing::public_site::three_users;
+use crate::service::{Write, WriteOutcome};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
-use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 #[test]
 fn invalid_requests_get_specific_error_codes() {
     let mut host = Host::new("a", 1_000);
-    let join = |name: &str| WriteOp::join(name);
-    let leave = |name: &str| WriteOp::leave(name);
-    let login = |name: &str| WriteOp::register(name.parse().unwrap());
+    let join = |name: &str| Operation::follow(name);
+    let leave = |name: &str| Operation::unfollow(name);
+    let login = |name: &str| Operation::register(name.parse().unwrap());
     assert_eq!(refused(host.try_ask(1, "i", join("bob"))), ErrorCode::NotRegistered);
     host.register(1, "Ann");
     host.register(2, "bob");
@@ -40,19 +45,19 @@ fn a_retry_finds_its_first_attempt() {
     let mut host = Host::new("a", 1_000);
     let first = host.register(1, "Ann");
     host.register(2, "bob");
-    let again = host.try_ask(1, "other-id", WriteOp::register("ann".parse().unwrap())).unwrap();
+    let again = host.try_ask(1, "other-id", Operation::register("ann".parse().unwrap())).unwrap();
     assert_eq!(again, first);
-    for op in [WriteOp::join("bob"), WriteOp::leave("bob"), WriteOp::post("hello".parse().unwrap())] {
+    for op in [Operation::follow("bob"), Operation::unfollow("bob"), Operation::post("hello".parse().unwrap())] {
         let id = format!("id-{}", host.store_state().entries);
         let first = host.try_ask(1, &id, op.clone()).unwrap();
         let entries = host.store_state().entries;
         assert_eq!(host.try_ask(1, &id, op).unwrap(), first);
         assert_eq!(host.store_state().entries, entries);
-        let other = WriteOp::post("something else".parse().unwrap());
+        let other = Operation::post("something else".parse().unwrap());
         assert_eq!(refused(host.try_ask(1, &id, other)), ErrorCode::IdReused);
     }
     // Request ids are per account, so another user may use the same one.
-    assert!(host.try_ask(2, "id-4", WriteOp::post("mine".parse().unwrap())).is_ok());
+    assert!(host.try_ask(2, "id-4", Operation::post("mine".parse().unwrap())).is_ok());
 }
 
 #[test]
@@ -60,12 +65,12 @@ fn a_transaction_sees_its_own_writes() {
     let mut host = Host::new("a", 1_000);
     host.register(1, "ann");
     let request = |id: &str| {
-        Write::Request(WriteRequest {
-            key: key(1),
-            id: id.parse().unwrap(),
-            op: WriteOp::post("x".parse().unwrap()),
-            rules: Default::default(),
-        })
+        Write::Operation(OperationRequest::from_parts(
+            key(1),
+            id.parse().unwrap(),
+            Operation::post("x".parse().unwrap()),
+            Default::default(),
+        ))
     };
     let committed = host.commit(vec![request("i"), request("i"), request("j")]);
     let accepted: Vec<_> = committed.outcomes.into_iter().map(|(_, wrote)| wrote).collect();
@@ -78,7 +83,7 @@ fn a_transaction_sees_its_own_writes() {
 fn an_expired_request_id_is_rejected_unless_it_is_stored() {
     let made_ms = 0x0190_0000_0000_u64;
     let id = "0680000001tbp3ff04hkaps9lc";
-    let post = || WriteOp::post("x".parse().unwrap());
+    let post = || Operation::post("x".parse().unwrap());
     let memory = u64::try_from(limits::REQUEST_MEMORY.as_micros()).unwrap();
     let mut host = Host::new("a", made_ms * 1_000);
     host.register(1, "ann");
@@ -93,31 +98,33 @@ fn an_expired_request_id_is_rejected_unless_it_is_stored() {
 
 #[test]
 fn a_new_kind_of_entry_is_rejected_until_the_cluster_version_is_raised() {
-    let mut host = Host::begun_by_version("a", 1_000, 0);
+    let mut host = Host::new("a", 1_000);
     host.register(1, "ann");
-    host.register(2, "bob");
-    host.post(1, "hello");
-    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::NeedsUpgrade);
-    let keep = crate::service::trim::RetentionLimits { since: Hlc::ZERO, posts: Some(0), rows_min: 1 };
-    assert_eq!(host.write(Write::Trim(keep)), WriteOutcome::Done);
-    assert_eq!((host.store_state().version, host.store_state().entries), (0, 3), "the host creates no trim either");
-    assert_eq!(host.write(Write::RaiseVersion(1)), WriteOutcome::Done);
-    assert!(host.try_ask(1, "i", WriteOp::join("bob")).is_ok());
-    host.write(Write::RaiseVersion(0));
-    assert_eq!(host.store_state().version, 1, "it never falls");
+    assert_eq!(host.store_state().version, 17, "a new store may belong to a cluster of the last release");
+    assert_eq!(refused(host.try_ask(1, "i", private_for_members())), ErrorCode::NeedsUpgrade);
+    assert_eq!(host.write(Write::RaiseVersion(18)), WriteOutcome::Done);
+    assert!(host.try_ask(1, "i", private_for_members()).is_ok());
+    host.write(Write::RaiseVersion(17));
+    assert_eq!(host.store_state().version, 18, "it never falls");
+}
+
+/// A post that needs cluster version 18.
+fn private_for_members() -> Operation {
+    let post = NewPost::new("hello".parse().unwrap());
+    Operation::Post(NewPost { visibility: Some(Visibility::Private), members_only: Some(true), ..post })
 }
 
 #[test]
 fn replicating_a_newer_kind_of_entry_raises_the_version_of_the_store() {
     let mut new = Host::new("a", 1_000);
-    let mut old = Host::begun_by_version("b", 1_000, 0);
+    let mut old = Host::new("b", 1_000);
+    new.write(Write::RaiseVersion(18));
     new.register(1, "ann");
-    new.register(2, "bob");
     old.pull(&new);
-    assert_eq!(old.store_state().version, 0);
-    new.join(1, "bob");
+    assert_eq!(old.store_state().version, 17);
+    new.ask(1, private_for_members());
     old.pull(&new);
-    assert_eq!(old.store_state().version, 1);
+    assert_eq!(old.store_state().version, 18);
 }
 
 /// The write changes nothing at this host, but the other side of the partition may have changed the text earlier.
@@ -130,17 +137,17 @@ fn a_text_reverted_at_a_cut_off_host_overrides_an_earlier_change() {
     b.pull(&a);
     b.rules.is_cut_off = true;
     for (host, text, about) in [(&mut a, "two", Value::Text("secret".parse().unwrap())), (&mut b, "one", Value::Off)] {
-        host.ask(1, WriteOp::edit(post.clone(), text.parse().unwrap()));
-        host.ask(1, WriteOp::set_own(Setting::About, about));
+        host.ask(1, Operation::edit(post.clone(), text.parse().unwrap()));
+        host.ask(1, Operation::set_own(Collection::About, about));
     }
     for _ in 0..gaggle_base::limits::POST_EDITS_MAX {
-        b.ask(1, WriteOp::edit(post.clone(), "one".parse().unwrap()));
+        b.ask(1, Operation::edit(post.clone(), "one".parse().unwrap()));
     }
     a.pull(&b);
-    assert_eq!(a.texts(1, crate::service::query::PostList::Everybody), ["one"]);
+    assert_eq!(a.texts(1, gaggle_protocol::model::requests::query::Timeline::Public), ["one"]);
     assert_eq!(
-        a.read(&Query { user: user(1), question: Question::Own(Setting::About) }),
-        Ok(Answer::Text(String::new()))
+        a.read(&(user(1), Query::Record(Collection::About, RecordKey::Own))),
+        Ok(QueryResponse::Value(Value::Off))
     );
 }
 
@@ -150,15 +157,15 @@ fn a_post_that_two_hosts_accepted_is_listed_once_and_found_by_either_timestamp()
     let mut first = three_users();
     let mut second = Host::new("b", 9_000_000);
     second.pull(&first);
-    let ask = |host: &mut Host| host.try_ask(2, "twice", WriteOp::post("once".parse().unwrap())).unwrap();
+    let ask = |host: &mut Host| host.try_ask(2, "twice", Operation::post("once".parse().unwrap())).unwrap();
     let kept = ask(&mut first);
     let returned = ask(&mut second);
     assert!(kept.hlc < returned.hlc);
     second.pull(&first);
     let found = |list| second.texts(1, list);
-    assert_eq!(found(PostList::At(kept.hlc)), ["once"]);
-    assert_eq!(found(PostList::At(returned.hlc)), ["once"], "apps know it by this timestamp");
-    assert_eq!(found(PostList::By("bob".into())), ["once"]);
+    assert_eq!(found(Timeline::At(kept.hlc)), ["once"]);
+    assert_eq!(found(Timeline::At(returned.hlc)), ["once"], "apps know it by this timestamp");
+    assert_eq!(found(Timeline::By("bob".into())), ["once"]);
     let id = PostId { author: returned.user, request: "twice".parse().unwrap() };
-    assert_eq!(found(PostList::Versions(id)), ["once"]);
+    assert_eq!(found(Timeline::Versions(id)), ["once"]);
 }

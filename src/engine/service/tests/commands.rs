@@ -10,7 +10,6 @@ use crate::service::write::{Write, WriteOutcome};
 use crate::social::context::Source;
 use crate::social::tables::posts;
 use crate::social::tables::view::View;
-use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, Seq};
 use gaggle_base::limits;
@@ -31,7 +30,7 @@ const CAT: u8 = 3;
 
 fn empty(name: &str, wall: u64) -> Host {
     let mut host = Host::new(name, wall);
-    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.write(Write::RaiseVersion(9));
     host.rules.source = Source::Door;
     host
 }
@@ -70,8 +69,8 @@ fn post(text: &str) -> Operation {
 
 fn upload(host: &mut Host, number: u8) -> MediaChoice {
     let id = MediaId::new([number; 16]);
-    let file = FileRef::from_parts(FileHash([number; 32]), 9, "image/png".to_owned());
-    let attachment = Attachment::new(MediaFiles::from_parts(id, Some(file), None));
+    let file = FileRef { hash: FileHash([number; 32]), bytes: 9, content_type: "image/png".to_owned() };
+    let attachment = Attachment::new(MediaFiles { id, original: Some(file), preview: None });
     let op = Operation::set(Collection::Upload, id.key(), Value::of(&attachment));
     perform(host, key(ANN), &format!("upload-{number}"), Action::Operations(vec![op])).unwrap();
     MediaChoice { id, description: Some("a goose".to_owned()), focus: None }
@@ -109,7 +108,7 @@ fn a_retry_completes_whatever_part_another_host_holds() {
             action(Draft { defaults: None, post: NewPost::new("reply".parse().unwrap()), parent, quote: None, media });
         assert_eq!(perform(&mut first, key(ANN), "once", action.clone()).unwrap().created, steps);
         for lacking in 0..=steps {
-            let mut log = crate::service::log::read_log(&first.rows, &[(first.origin, Seq::ZERO)], usize::MAX);
+            let mut log = crate::service::read_log(&first.rows, &[(first.origin, Seq::ZERO)], usize::MAX);
             let mut other = empty("b", 5_000);
             let mut batch = log.batches.remove(0);
             batch.entries.truncate(batch.entries.len() - usize::try_from(lacking).unwrap());
@@ -185,7 +184,7 @@ fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operato
         assert_eq!(host.rows, before);
         code
     };
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     for (id, who, role) in [("a", ANN, Role::Admin), ("b", BOB, Role::Moderator)] {
         let (event, grant) = Role::change(user(who), Some(role));
         perform(&mut host, operator_key(), id, Action::Moderate(vec![event], vec![grant])).unwrap();
@@ -242,7 +241,7 @@ fn a_default_that_only_the_preferences_hold_applies_until_the_user_sets_one() {
         let preferences = vec![format!(r#"{{"privacy":"{legacy}"}}"#)];
         let update = ProfileUpdate { visibility: set, preferences, ..ProfileUpdate::default() };
         perform(&mut host, key(ANN), "a", Action::UpdateProfile(update)).unwrap();
-        let post = build!(NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) });
+        let post = NewPost { visibility: requested, ..NewPost::new("hello".parse().unwrap()) };
         perform(&mut host, key(ANN), "b", *Command::publish(post).0).unwrap();
         let restriction = posts::restriction(&host.rows, &PostId { author: user(ANN), request: "b".parse().unwrap() });
         assert_eq!(restriction.map(|restriction| restriction.visibility), expected);

@@ -1,23 +1,26 @@
 //! Committing: the fence, batches from other hosts, reading the log, and the limits on entries and origins.
 
+use crate::dispatch::admission::OperationRequest;
+use crate::replica::commit::Fenced;
+use crate::replica::digest::digest_of;
+use crate::replica::entry::EntryError;
+use crate::replica::log::EntryBatch;
+use crate::replica::memory_tables::Tables;
+use crate::replica::meta::{WriterMark, writer};
 use crate::replica::rows::Table;
 use crate::replica::trim::Trim;
-use crate::service::admission::{WriteOp, WriteRequest};
-use crate::service::commit::{
-    EntryBatch, Fenced, Write, WriteId, WriteOutcome, WriterMark, commit, take_epoch, writer,
-};
-use crate::service::digest_of;
-use crate::service::entry::{Entry, EntryError};
-use crate::service::kind::Payload;
-use crate::service::log::read_log;
-use crate::service::post::Post;
-use crate::service::query::PostList;
-use crate::service::tables::Tables;
+use crate::service::read_log;
 use crate::service::testing::host::{Host, batch, entry, first_posts, key, origin};
+use crate::service::{Write, WriteId, WriteOutcome, commit, take_epoch};
+use crate::social::tables::schema::Entry;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{EntryId, Origin, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Timeline;
 
 #[test]
 fn a_writer_of_an_old_epoch_commits_nothing() {
@@ -36,9 +39,9 @@ fn a_writer_of_an_old_epoch_commits_nothing() {
 fn a_host_without_an_origin_rejects_requests() {
     let mut rows = Tables::default();
     let epoch = take_epoch(&mut rows, &WriterMark { process: "P".parse().unwrap(), pid: 1, version: 1 }).epoch;
-    let op = WriteOp::register("ann".parse().unwrap());
-    let request = WriteRequest { key: key(1), id: "i".parse().unwrap(), op, rules: Default::default() };
-    let done = commit(&mut rows, epoch, Wall(1), &[(WriteId(1), Write::Request(request))]).unwrap();
+    let op = Operation::register("ann".parse().unwrap());
+    let request = OperationRequest::from_parts(key(1), "i".parse().unwrap(), op, Default::default());
+    let done = commit(&mut rows, epoch, Wall(1), &[(WriteId(1), Write::Operation(request))]).unwrap();
     let WriteOutcome::Request(Err(refusal)) = &done.outcomes[0].1 else { panic!("{done:?}") };
     assert_eq!(refusal.code, ErrorCode::NotServing);
 }
@@ -128,8 +131,16 @@ fn the_log_is_read_in_batches_up_to_a_size() {
 fn a_read_of_alternating_origins_has_a_maximum_of_batches() {
     let mut host = Host::new("a", 1_000_000);
     let entries = |name: &str, user| -> Vec<Entry> {
-        let post =
-            |n: u64| entry(name, n, n * 10, user, &format!("r{n}"), Payload::Post(Post::new("p".parse().unwrap())));
+        let post = |n: u64| {
+            entry(
+                name,
+                n,
+                n * 10,
+                user,
+                &format!("r{n}"),
+                Payload::Post(Post::from_parts("p".parse().unwrap(), Default::default())),
+            )
+        };
         (1..=200).map(post).collect()
     };
     for (name, user) in [("b", 1), ("c", 2)] {
@@ -150,7 +161,7 @@ fn the_longest_post_fits_in_an_entry_and_longer_entries_are_rejected() {
         id: EntryId { origin: origin(0), seq: Seq(u64::MAX) },
         request: "i".repeat(64).parse().unwrap(),
         after: (1..).map(origin).zip([Seq(u64::MAX); limits::TOKEN_ORIGINS_MAX]).collect(),
-        ..entry("a", 1, u64::MAX / 2, 1, "id", Payload::Post(Post::new(text)))
+        ..entry("a", 1, u64::MAX / 2, 1, "id", Payload::Post(Post::from_parts(text, Default::default())))
     };
     assert!(longest.encode().len() <= limits::ENTRY_BYTES_MAX);
     assert!(Entry::decode(&longest.encode()) == Ok(longest), "it is read as it was written");
@@ -173,7 +184,16 @@ fn with_origins(count: usize) -> Host {
         let after = VersionVector::new();
         let request = RequestId::of_trim();
         let payload = Payload::Trim(Trim { before: Hlc::ZERO });
-        let entry = Entry { id, hlc: Hlc(1), user: UserId::NOBODY, request, after, payload };
+        let entry = Entry {
+            id,
+            hlc: Hlc(1),
+            user: UserId::NOBODY,
+            request,
+            after,
+            payload,
+            backdated: None,
+            is_late_act: false,
+        };
         Write::Batch(EntryBatch { origin, from: id.seq, entries: vec![entry.encode()] })
     };
     host.commit((0..).take(count).map(trim).collect());
@@ -186,8 +206,7 @@ fn dependencies_that_do_not_fit_into_an_entry_precede_it() {
     let held = host.store_state().vector;
     let mut dependencies = VersionVector::new();
     host.register(1, "ann");
-    for bytes in &crate::service::log::read_log(&host.rows, &[(host.origin, Seq::ZERO)], usize::MAX).batches[0].entries
-    {
+    for bytes in &crate::service::read_log(&host.rows, &[(host.origin, Seq::ZERO)], usize::MAX).batches[0].entries {
         dependencies.merge(&Entry::decode(bytes).unwrap().after);
     }
     assert_eq!(dependencies, held);
@@ -199,12 +218,12 @@ fn long_cursors_displace_no_reply_of_a_thread() {
     host.register(1, "ann");
     let root = host.say(1, "root", None);
     (0..50).for_each(|_| _ = host.say(1, "reply", Some(&root)));
-    assert_eq!(host.texts(1, PostList::Thread(root)).len(), 51);
+    assert_eq!(host.texts(1, Timeline::Thread(root)).len(), 51);
 }
 
 #[test]
 fn a_new_host_adds_no_origin_to_full_vectors() {
     let mut host = with_origins(limits::CLOSED_ORIGINS);
-    let error = host.try_ask(1, "r", WriteOp::register("ann".parse().unwrap())).unwrap_err();
+    let error = host.try_ask(1, "r", Operation::register("ann".parse().unwrap())).unwrap_err();
     assert_eq!((error.code, host.store_state().vector.len()), (ErrorCode::NotServing, limits::CLOSED_ORIGINS));
 }

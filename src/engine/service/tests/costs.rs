@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::replica::caching::cache::Cache;
-use crate::service::admission::AdmissionRules;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::requests;
 use crate::service::testing::requests::NEW_KEY;
 use crate::service::testing::scale::{
     Site, key, mark, name, poll, private, quote, register, relate, text, user, with_poll,
 };
+use crate::service::{Write, WriteOutcome};
+use crate::social::context::AdmissionRules;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
@@ -108,7 +108,7 @@ const LINEAR: &[(&[&str], &[&str])] = &[
 
 /// A site on which account 0 has a post with a poll, a friend, a list and a filter.
 fn community(accounts: u32) -> (Site, PostId) {
-    let mut site = Site::new(limits::VERSION_10, accounts);
+    let mut site = Site::new(10, accounts);
     let filter = FilterSettings { title: "words".into(), contexts: vec![FilterContext::Home], ..Default::default() };
     let list = ListSettings { title: "friends".into(), ..Default::default() };
     let member = ListMember { account: user(1) };
@@ -213,7 +213,7 @@ fn a_mute_costs_the_same_however_often_it_was_repeated() {
 
 #[test]
 fn an_imported_follow_or_like_visits_few_rows() {
-    let mut site = Site::at("a", limits::VERSION_14);
+    let mut site = Site::at("a", 14);
     site.host.wall = Wall(THEN + THEN / 10);
     site.run_all((0..=100).map(|who| (who, register(who))));
     let post = site.run(100, Operation::post(text("hello")));

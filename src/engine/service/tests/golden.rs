@@ -1,18 +1,20 @@
 //! Golden bytes: entries and rows as they are sent and stored. Changing them needs a new format version.
 
+use crate::replica::digest::digest_of;
+use crate::replica::memory_tables::Tables;
 use crate::replica::rows::Table;
-use crate::service::commit::Write;
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::post::Post;
-use crate::service::register::Register;
-use crate::service::set::{Setting, Value};
-use crate::service::tables::Tables;
+use crate::replica::trim::Trim;
+use crate::service;
+use crate::service::Write;
 use crate::service::testing::host::{Host, entry, follow_payload, key, own_entry, user};
-use crate::service::trim::Trim;
-use crate::service::{digest_of, snapshot};
+use crate::social::tables::schema::Entry;
 use gaggle_base::id::Seq;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::users::account::Register;
 
 /// `user(1)` and `user(2)`.
 const ANN: &str = "9515049071ed913149a80d3bb7891fcd";
@@ -33,14 +35,14 @@ fn one_of_each() -> [Entry; 4] {
         entry("h1", 1, 0x1000, 1, "r1", Payload::Register(Register { key: key(1), name: "Ann".parse().unwrap() })),
         entry("h1", 2, 0x2000, 1, "r2", follow_payload(user(2), Value::On)),
         entry("h1", 3, 0x3000, 1, "r3", follow_payload(user(2), Value::Off)),
-        entry("h1", 4, 0x4000, 1, "r4", Payload::Post(Post::new("hé".parse().unwrap()))),
+        entry("h1", 4, 0x4000, 1, "r4", Payload::Post(Post::from_parts("hé".parse().unwrap(), Default::default()))),
     ]
 }
 
 /// A `Setting` is stored as the index of its variant. Reordering the variants would change the meaning of stored rows.
 #[test]
 fn settings_have_these_numbers() {
-    let numbered = (0..=u8::MAX).map_while(|number| crate::replica::rows::decode::<Setting>(&[number]));
+    let numbered = (0..=u8::MAX).map_while(|number| crate::replica::rows::decode::<Collection>(&[number]));
     let names: Vec<_> = numbered.map(|setting| format!("{setting:?}")).collect();
     let recorded = "Join Like Boost Bookmark Pin Mute Block DisplayName About NotificationsRead Device DeviceCode DeviceName \
                     Password App Preferences HomeRead NotificationsCleared FollowTag Invite Suspend Remove";
@@ -69,7 +71,14 @@ fn rows_have_these_bytes() {
         rows.apply(entry);
     }
     // The same request taken at a second host: a repeat.
-    rows.apply(&entry("h2", 9, 0x5000, 1, "r4", Payload::Post(Post::new("hé".parse().unwrap()))));
+    rows.apply(&entry(
+        "h2",
+        9,
+        0x5000,
+        1,
+        "r4",
+        Payload::Post(Post::from_parts("hé".parse().unwrap(), Default::default())),
+    ));
     let expected = [
         // user, timestamp -> seq, repeats, request id, revised, key, name
         (Table::Users, format!("{ANN} 0000000000001000 {H1_KEY}"), format!("01 00 027231 00 {KEY} 03416e6e")),
@@ -154,7 +163,7 @@ fn a_chunk_has_these_bytes() {
     rows.apply(&one_of_each()[1]);
     // The trim, how many requests; user, request id, its row, with the payload of the first entry.
     let expected = format!("00 01 {ANN} 027232 02 11 00 {BOB} 01 8040 {H1} 02 ddcd5453c09b5538 00 01 02 00 01{BOB} 00");
-    assert_eq!(hex(&snapshot::read_chunk(&rows, &[], 1).bytes), expected.replace(' ', ""));
+    assert_eq!(hex(&service::read_chunk(&rows, &[], 1).bytes), expected.replace(' ', ""));
 }
 
 #[test]
@@ -171,6 +180,6 @@ fn a_trim_has_these_bytes() {
     });
     // A snapshot chunk carries the trim, and the request of the trimmed post without its content.
     let post = format!("{ANN} 027234 01 00 01 808001 {H1} 04 cf77527b8076e8f7 00 00");
-    let chunk = snapshot::read_chunk(&rows, &[], usize::MAX);
+    let chunk = service::read_chunk(&rows, &[], usize::MAX);
     assert_eq!(hex(&chunk.bytes), format!("818001 01 {post}").replace(' ', ""));
 }

@@ -4,12 +4,12 @@ use crate::dispatch::commands::stored::CommandRequest;
 use crate::dispatch::query::QueryRequest;
 use crate::replica::caching::cache::Cache;
 use crate::replica::rows::{RowsMut, Table};
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, composed, mark, reply};
 use crate::service::testing::federation::{DAY, EVE, FAY, HOUR, Remote, connected, expire_all};
 use crate::service::testing::host::{Host, user};
 use crate::service::testing::scale::Site;
 use crate::service::testing::staff::suspension;
+use crate::service::{Write, WriteOutcome};
 use crate::social::compaction::CompactionStep;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -28,9 +28,9 @@ use gaggle_protocol::model::users::selection::{AccountOrigin, Selection};
 use gaggle_protocol::order::Timestamp;
 
 fn site() -> Site {
-    let mut site = Site::at("a", limits::VERSION_14);
+    let mut site = Site::at("a", 14);
     site.host = connected();
-    site.host.write(Write::RaiseVersion(limits::VERSION_14));
+    site.host.write(Write::RaiseVersion(14));
     site.settle();
     site
 }
@@ -112,7 +112,7 @@ fn reads_cost_no_more_at_ten_times_the_size_and_find_what_a_scan_finds() {
     // The first size gets its indexes from the build, and the second from each write.
     let [small, large] = [0..40, 40..400].map(|numbers| {
         grow(&mut site.host, &root, numbers);
-        site.host.write(Write::RaiseVersion(limits::VERSION_15));
+        site.host.write(Write::RaiseVersion(15));
         site.settle();
         site.assert_exact();
         let mut scanning = site.copy();

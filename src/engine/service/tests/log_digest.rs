@@ -1,18 +1,20 @@
 //! Digests of log blocks: what they cover, when a block has none, and which differences they reveal.
 
+use crate::dispatch::admission::OperationRequest;
+use crate::replica::log_digest::{Compared, LogDigest, compare, digests};
 use crate::replica::rows::{Rows, RowsMut, Table};
-use crate::service::admission::{WriteOp, WriteRequest};
-use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::log::read_log;
-use crate::service::log_digest::{Compared, LogDigest, compare, digests};
-use crate::service::post::Post;
-use crate::service::snapshot::{Part, read_chunk};
+use crate::replica::snapshot::Part;
+use crate::service::read_chunk;
+use crate::service::read_log;
 use crate::service::testing::host::{Host, batch, first_posts, key, origin};
+use crate::service::{Write, WriteId, WriteOutcome, commit_in_blocks};
+use crate::social::tables::schema::Entry;
 use gaggle_base::id::{EntryId, Seq};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// A short block.
 const BLOCK: u64 = 4;
@@ -56,7 +58,7 @@ fn a_digest_does_not_depend_on_batch_boundaries() {
 fn a_single_differing_entry_is_found() {
     let ours = first_posts(8);
     let mut theirs = first_posts(8);
-    theirs[5].payload = Payload::Post(Post::new("something else".parse().unwrap()));
+    theirs[5].payload = Payload::Post(Post::from_parts("something else".parse().unwrap(), Default::default()));
     let mut one = Host::new("a", 1);
     let mut other = Host::new("c", 1);
     replicate(&mut one, &ours);
@@ -68,10 +70,9 @@ fn a_single_differing_entry_is_found() {
 fn reused_sequence_numbers_are_found() {
     let mut host = Host::new("b", 1);
     let ask = |host: &mut Host, id: u64, text: &str| {
-        let op = WriteOp::post(text.parse().unwrap());
-        let request =
-            WriteRequest { key: key(1), id: format!("i{id}").parse().unwrap(), op, rules: Default::default() };
-        let writes = vec![(WriteId(1), Write::Request(request))];
+        let op = Operation::post(text.parse().unwrap());
+        let request = OperationRequest::from_parts(key(1), format!("i{id}").parse().unwrap(), op, Default::default());
+        let writes = vec![(WriteId(1), Write::Operation(request))];
         commit_in_blocks(&mut host.rows, host.epoch, Wall(id), &writes, BLOCK).unwrap();
     };
     host.register(1, "ann");

@@ -3,22 +3,23 @@
 use proptest::prelude::*;
 
 use crate::replica::digest::Digested;
+use crate::replica::digest::digest_of;
+use crate::replica::memory_tables::Tables;
 use crate::replica::meta::Meta;
 use crate::replica::payload::{Cause, Payload as _};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Table};
 use crate::replica::{keys, request_age};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::post::Post;
-use crate::service::set::Value;
-use crate::service::tables::Tables;
+use crate::service;
 use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::host::{entry, follow_payload, user};
-use crate::service::{commit, digest_of, snapshot};
+use crate::social::tables::schema::Entry;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload as model;
 use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::Value;
 
 fn apply_all<'a>(rows: &mut Tables, entries: impl IntoIterator<Item = &'a Entry>) {
     entries.into_iter().for_each(|entry| rows.apply(entry));
@@ -38,7 +39,7 @@ fn merge_chunk(rows: &mut Tables, bytes: &[u8]) -> Result<(), crate::replica::sn
 fn highest_trim(entries: &[Entry]) -> Hlc {
     let trims = entries.iter().filter_map(|entry| match &entry.payload {
         Payload::Trim(trim) => Some(trim.before),
-        Payload::Register(_) | Payload::Set(_) | Payload::Post(_) | Payload::Revision(_) => None,
+        Payload::Register(_) | Payload::Record(_) | Payload::Post(_) | Payload::Revision(_) => None,
     });
     trims.max().unwrap_or(Hlc::ZERO)
 }
@@ -88,8 +89,8 @@ proptest! {
         // Meta is compared decoded: a digest that has returned to zero has a row there, and one that was always zero
         // has none.
         prop_assert_eq!((one.merged(), Meta::load(&one)), (other.merged(), Meta::load(&other)));
-        prop_assert_eq!(commit::store_state(&one).digest, digest_of(&other));
-        prop_assert_eq!(commit::store_state(&one).trim, highest_trim(&set));
+        prop_assert_eq!(service::store_state(&one).digest, digest_of(&other));
+        prop_assert_eq!(service::store_state(&one).trim, highest_trim(&set));
         check_trimmed(&one, highest_trim(&set));
     }
 
@@ -104,14 +105,14 @@ proptest! {
         apply_all(&mut target, &shuffled[part / 2..]);
         let mut at = Some(Vec::new());
         while let Some(from) = at {
-            let chunk = snapshot::read_chunk(&source, &from, bytes_max);
+            let chunk = service::read_chunk(&source, &from, bytes_max);
             merge_chunk(&mut target, &chunk.bytes).unwrap();
             at = chunk.next;
         }
         apply_all(&mut target, &shuffled[..part / 2]);
         prop_assert_eq!(all.merged(), target.merged());
-        prop_assert_eq!(commit::store_state(&all).trim, commit::store_state(&target).trim);
-        prop_assert_eq!(commit::store_state(&target).digest, digest_of(&target));
+        prop_assert_eq!(service::store_state(&all).trim, service::store_state(&target).trim);
+        prop_assert_eq!(service::store_state(&target).digest, digest_of(&target));
     }
 
     #[test]
@@ -127,14 +128,14 @@ proptest! {
     fn damaged_chunks_never_leave_half_a_change(recipes in recipes(), at in any::<prop::sample::Index>(), bit in 0..8) {
         let mut rows = Tables::default();
         apply_all(&mut rows, &entries(&recipes));
-        let mut bytes = snapshot::read_chunk(&rows, &[], usize::MAX).bytes;
+        let mut bytes = service::read_chunk(&rows, &[], usize::MAX).bytes;
         let at = at.index(bytes.len());
         bytes[at] ^= 1_u8 << bit;
         let before = rows.clone();
         if merge_chunk(&mut rows, &bytes).is_err() {
             prop_assert_eq!(&rows, &before);
         }
-        prop_assert_eq!(commit::store_state(&rows).digest, digest_of(&rows));
+        prop_assert_eq!(service::store_state(&rows).digest, digest_of(&rows));
     }
 
     #[test]
@@ -147,7 +148,7 @@ proptest! {
 
 #[test]
 fn the_earliest_entry_of_a_request_decides_its_effect() {
-    let text = |text: &str| Payload::Post(Post::new(text.parse().unwrap()));
+    let text = |text: &str| Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default()));
     let late = entry("b", 1, 20, 1, "id", text("late"));
     let early = entry("a", 9, 10, 1, "id", follow_payload(user(2), Value::On));
     let mut rows = Tables::default();
@@ -162,7 +163,8 @@ fn the_earliest_entry_of_a_request_decides_its_effect() {
 #[test]
 fn a_record_wins_over_a_post_with_the_same_request_id() {
     let join = entry("b", 1, 20 << 12, 1, "id", follow_payload(user(2), Value::On));
-    let post = entry("a", 1, 10 << 12, 1, "id", Payload::Post(Post::new("hi".parse().unwrap())));
+    let post =
+        entry("a", 1, 10 << 12, 1, "id", Payload::Post(Post::from_parts("hi".parse().unwrap(), Default::default())));
     let mut rows = Tables::default();
     rows.apply(&join);
     let alone = rows.merged();

@@ -17,10 +17,10 @@ use crate::service::testing::federation::{NOW, Remote};
 use crate::service::testing::scale::{Site, key, name, text};
 use crate::social::tables::derived::{PREFIX, STATE_KEY};
 use crate::social::tables::schema::Entry;
+use gaggle_base::capability;
 use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
-use gaggle_base::{build, capability};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Post, PostExtension, PostId};
@@ -46,7 +46,7 @@ struct Seeded {
 impl Seeded {
     /// In each round, some account posts, and a local one follows and likes.
     fn new(is_remote: fn(u32) -> bool, rounds: u32) -> Self {
-        let site = Site::at("a", capability::CARDS);
+        let site = Site::at("a", capability::VERSION);
         let random = ChaCha8Rng::seed_from_u64(1);
         let mut seeded = Self { site, random, last: Seq::ZERO, users: Vec::new() };
         (0..ACCOUNTS).for_each(|who| seeded.register(who, is_remote));
@@ -58,14 +58,14 @@ impl Seeded {
             let author = users[seeded.rank(users.len(), if round % 4 == 0 { 4 } else { 1 })];
             let reply_to = (round % 10 > 6).then(|| posts[posts.len() - 1 - seeded.rank(posts.len(), 4)].clone());
             let words = text("Counted forty geese over the lake this morning, all of them flying south.");
-            let post = build!(Post { reply_to, ..Post::from_parts(words, PostExtension::default()) });
+            let post = Post { reply_to, ..Post::from_parts(words, PostExtension::default()) };
             posts.push(seeded.write(author, Payload::Post(post)));
             let recent = RecordKey::Post(posts[posts.len() - 1 - seeded.rank(posts.len(), 4)].clone());
             let popular = RecordKey::Account(users[seeded.rank(users.len(), 4)]);
             let mark = if round % 10 == 0 { Collection::Boost } else { Collection::Like };
             for (collection, key) in [(mark, recent), (Collection::Follow, popular)] {
                 let member = members[seeded.rank(members.len(), 1)];
-                seeded.write(member, Payload::Record(Record::from_parts(collection, key, Value::On)));
+                seeded.write(member, Payload::Record(Record { collection, key, value: Value::On }));
             }
         }
         seeded
@@ -85,8 +85,16 @@ impl Seeded {
         self.users.push(user);
         self.write(user, Payload::Register(Register { key, name: name.parse().unwrap() }));
         let Some(remote) = remote else { return };
-        let actor = Record::from_parts(Collection::RemoteActor, RecordKey::Own, Value::of(&remote.actor().actor));
-        let handle = Record::from_parts(Collection::RemoteHandle, RecordKey::Id(key_of(remote.handle())), Value::On);
+        let actor = Record {
+            collection: Collection::RemoteActor,
+            key: RecordKey::Own,
+            value: Value::of(&remote.actor().actor),
+        };
+        let handle = Record {
+            collection: Collection::RemoteHandle,
+            key: RecordKey::Id(key_of(remote.handle())),
+            value: Value::On,
+        };
         for record in [actor, handle] {
             self.write(user, Payload::Record(record));
         }

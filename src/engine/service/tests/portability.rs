@@ -1,15 +1,11 @@
 //! Polls, quotes and personal settings in exports, after an import, and for older clients.
 
 use crate::dispatch::admission::OperationRequest;
-use crate::replica::payload::Payload as _;
-use crate::service::admission::AdmissionRules;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, lock, new_post};
 use crate::service::testing::host::{Host, user};
-use crate::wire::client::{FeedFrame, Response, ServerFrame};
-use gaggle_base::build;
-use gaggle_base::id::{PostText, SessionToken, VersionVector};
-use gaggle_base::limits::{VERSION_6, VERSION_7};
+use crate::service::{Write, WriteOutcome};
+use crate::social::context::AdmissionRules;
+use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{JobPage, ScheduledPost, Task};
@@ -19,14 +15,13 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuoteState;
-use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
+use gaggle_protocol::model::record::{Value, operator_id};
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope, StreamKind, Timeline};
-use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
+use gaggle_protocol::model::requests::query::{Query, Scope, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::admin::{Classification, Report};
 use gaggle_protocol::model::users::personal::{FilterRule, ListMember, ListSettings, MuteOptions, Note, PersonalQuery};
-use gaggle_protocol::unknown_variant;
 
 const NOW: u64 = 1_780_000_000_000_000;
 /// A request id from that time, as clients make them. An import changes its form.
@@ -35,17 +30,16 @@ const UUID: &str = "019e7044-8800-7000-8000-000000000001";
 fn source() -> Host {
     let mut host = club();
     host.wall = Wall(NOW);
-    host.write(Write::RaiseVersion(VERSION_7));
     host
 }
 
 fn with_poll(words: &str) -> NewPost {
     let poll = Poll::new(&["tea".into(), "milk".into()], 600);
-    build!(NewPost { poll: Some(poll.into()), ..new_post(Visibility::Public, words) })
+    NewPost { poll: Some(poll.into()), ..new_post(Visibility::Public, words) }
 }
 
 fn quoting(post: &PostId) -> NewPost {
-    build!(NewPost { quote: Some(post.clone()), ..new_post(Visibility::Public, "look") })
+    NewPost { quote: Some(post.clone()), ..new_post(Visibility::Public, "look") }
 }
 
 /// Writes a mute that has ended already.
@@ -56,7 +50,7 @@ fn mute_briefly(host: &mut Host, who: u8, name: &str) {
 }
 
 fn export(host: &Host, scope: Scope) -> Vec<ExportItem> {
-    let response = host.evaluate(operator_id(), scope, Query::Export(ExportCursor::default(), scope));
+    let response = host.evaluate(operator_id(), Query::Export(ExportCursor::default(), scope));
     let Ok(QueryResponse::Exported { items, more: false, .. }) = response else { panic!("{response:?}") };
     items
 }
@@ -74,25 +68,23 @@ fn values(host: &Host, scope: Scope, collection: Collection) -> Vec<Value> {
 fn moved(from: &mut Host) -> Host {
     from.write(Write::Truncate(from.store_state().vector));
     let mut host = Host::new("b", NOW + 1_000_000);
-    host.write(Write::RaiseVersion(VERSION_7));
     for item in export(from, Scope::All) {
         let op = match item.payload {
             Payload::Register(account) => Operation::register(account.name),
             Payload::Post(post) => {
                 let new = new_post(post.visibility(), post.text.as_str());
-                Operation::Post(build!(NewPost { created: Some(item.at), poll: post.extension.poll, ..new }))
+                Operation::Post(NewPost { created: Some(item.at), poll: post.extension.poll, ..new })
             }
             Payload::Record(record) => {
                 let key = record.key.try_map(|user| Ok::<_, ()>(format!("~{user}"))).unwrap();
                 Operation::set(record.collection, key, record.value)
             }
             Payload::Revision(_) | Payload::Trim(_) => panic!("not written here"),
-            _ => unknown_variant(),
         };
         let key = item.key.unwrap();
         let id = item.request;
         let rules = AdmissionRules::of_import();
-        let outcome = host.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
+        let outcome = host.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules)));
         assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
     }
     host
@@ -106,7 +98,7 @@ fn reports_filters_and_scheduled_posts_keep_their_posts_in_an_import() {
         let view = host.views(BOB, Timeline::Public).remove(0);
         let id = view.post_id();
         let classification = Classification::default();
-        let post = build!(NewPost { reply_to: Some(id.clone()), ..quoting(&id) });
+        let post = NewPost { reply_to: Some(id.clone()), ..quoting(&id) };
         let scheduled = ScheduledPost { at: Wall(2 * NOW), post, media: Vec::new(), created: None, failure: None };
         let report = Report { account: user(ANN), posts: vec![id.clone()], comment: String::new(), classification };
         [
@@ -152,7 +144,7 @@ fn an_imported_poll_ends_and_its_link_is_not_fetched() {
     let mut from = source();
     from.publish(ANN, with_poll("https://a.example/menu"));
     let host = moved(&mut from);
-    let response = host.evaluate(operator_id(), Scope::All, Query::Jobs(VersionVector::new(), Wall(NOW)));
+    let response = host.evaluate(operator_id(), Query::Jobs(VersionVector::new(), Wall(NOW)));
     let Ok(QueryResponse::Value(page)) = response else { panic!("{response:?}") };
     let jobs = page.get::<JobPage>().unwrap().caused;
     assert!(matches!(&jobs[..], [job] if matches!(job.task, Task::EndPoll(..))), "{jobs:?}");
@@ -172,7 +164,7 @@ fn an_export_omits_replaced_notes_those_of_deleted_accounts_and_filtered_private
     let rule = Value::of(&FilterRule::Post(private, Hlc::ZERO));
     host.run(BOB, Operation::set(Collection::FilterRule, numbered::key(1, 1), rule));
     let rules = |scope| values(&host, scope, Collection::FilterRule).len();
-    assert_eq!([Scope::All, Scope::Unrestricted].map(rules), [1, 0]);
+    assert_eq!([Scope::All, Scope::Public].map(rules), [1, 0]);
 }
 
 #[test]
@@ -184,43 +176,4 @@ fn a_quoted_account_is_muted_only_until_the_mute_ends() {
     host.run(DAN, Operation::set_account(Collection::Mute, "ann", Value::On));
     let state = |who| host.view(who, &quote).unwrap().details.quote.unwrap().state;
     assert_eq!([CAT, DAN].map(state), [QuoteState::Accepted, QuoteState::MutedAccount]);
-}
-
-#[test]
-fn an_older_client_gets_nothing_of_a_later_version() {
-    let mut host = source();
-    let since = host.store_state().vector;
-    host.run(BOB, Operation::set(Collection::NotifyOfPosts, RecordKey::Account("ann".into()), Value::On));
-    let poll = host.publish(BOB, with_poll("which?"));
-    host.publish(CAT, quoting(&poll));
-    host.publish(ANN, new_post(Visibility::Public, "news"));
-    let sent = |response: &QueryResponse, version| {
-        let result = Ok(Response::Queried(response.clone()));
-        let frame = ServerFrame::Response { number: 1, token: SessionToken::default(), result }.for_version(version);
-        let ServerFrame::Response { result: Ok(Response::Queried(response)), .. } = frame else { panic!() };
-        response
-    };
-    let listed = host.response(BOB, Query::notifications(2));
-    let events = host.events(BOB, Scope::All, StreamKind::Notifications, &since);
-    let kinds = |version| {
-        let QueryResponse::Notifications { found, .. } = sent(&listed, version) else { panic!() };
-        let frame = FeedFrame::Events { events: events.clone(), cursor: since.clone(), token: SessionToken::default() };
-        let FeedFrame::Events { events, .. } = frame.for_version(version) else { panic!() };
-        assert_eq!(events.len(), found.len());
-        found.into_iter().map(|notification| notification.kind).collect::<Vec<_>>()
-    };
-    assert_eq!(kinds(VERSION_7), [NotificationKind::Status, NotificationKind::Quote]);
-    assert_eq!(kinds(VERSION_6), [NotificationKind::Mention]);
-
-    host.publish(ANN, new_post(Visibility::Public, "ask @bob.sky.example"));
-    host.run(ANN, Operation::post(PostText::stored("❤️".repeat(600)).unwrap()));
-    host.run(ANN, Operation::set_own(Collection::DisplayName, Value::Text(PostText::stored("❤️".repeat(50)).unwrap())));
-    let items = export(&host, Scope::All);
-    let all = QueryResponse::new_exported(items.clone(), ExportCursor::default(), false);
-    assert_eq!(sent(&all, VERSION_7), all);
-    let QueryResponse::Exported { items: old, .. } = sent(&all, VERSION_6) else { panic!() };
-    assert!(old.len() + 1 == items.len() && old.iter().all(|item| item.payload.since() < VERSION_7), "{old:?}");
-    assert_eq!(old.iter().filter(|item| item.payload.since() == VERSION_6).count(), 3);
-    let QueryResponse::Exported { items: older, .. } = sent(&all, VERSION_6 - 1) else { panic!() };
-    assert!(older.len() + 1 == old.len() && older.iter().all(|item| item.payload.since() < VERSION_6), "{older:?}");
 }

@@ -2,12 +2,11 @@
 
 use crate::replica::rows::Table;
 use crate::replica::snapshot::Part;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::salvage::Wanted;
 use crate::service::testing::club::{ANN, club, new_post, replica_of, text, upgraded};
 use crate::service::testing::host::Host;
 use crate::service::testing::salvage::{Row, carve, rows_of, salvage};
-use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{Change, Revision, Visibility};
 use gaggle_protocol::model::record::Value;
@@ -25,7 +24,7 @@ fn history() -> (Host, Host, Vec<Row>) {
     host.register(7, "eve");
     host.run(ANN, Operation::set_account(Collection::Block, "bob", Value::On));
     for (post, text) in [(edited, Some(text("final"))), (deleted, None), (shared, None)] {
-        host.run(ANN, Operation::Revision(Revision::from_parts(post, build!(Change { text, ..Change::default() }))));
+        host.run(ANN, Operation::Revision(Revision { post, change: Change { text, ..Change::default() } }));
     }
     let rows = [outdated.clone(), rows_of(&host), outdated].concat();
     (host, peer, rows)

@@ -1,18 +1,19 @@
 //! Receiving a snapshot: resuming it, restarting it, rejecting invalid parts, and continuing with the log.
 
-use crate::service::admission::WriteOp;
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::post::PostId;
-use crate::service::snapshot;
-use crate::service::snapshot::{Cursor, Part};
-use crate::service::tables::Tables;
+use crate::replica::memory_tables::Tables;
+use crate::replica::meta::Cursor;
+use crate::replica::snapshot::Part;
+use crate::service;
 use crate::service::testing::host::{Host, origin, say, user};
+use crate::service::{Write, WriteOutcome};
 use gaggle_base::id::{Seq, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// The smallest part of a host's snapshot that begins here.
 fn part(source: &Host, at: &[u8]) -> Part {
-    let chunk = snapshot::read_chunk(&source.rows, at, 1);
+    let chunk = service::read_chunk(&source.rows, at, 1);
     Part { at: at.to_vec(), bytes: chunk.bytes, next: chunk.next, vector: source.store_state().vector }
 }
 
@@ -57,9 +58,9 @@ fn a_host_with_data_gets_only_what_it_has_missed_and_keeps_its_own_writes() {
     source.try_ask(1, "old", say("regretted")).unwrap();
     target.pull(&source);
     target.post(1, "written while away");
-    source.ask(1, WriteOp::delete(PostId { author: user(1), request: "old".parse().unwrap() }));
+    source.ask(1, Operation::delete(PostId { author: user(1), request: "old".parse().unwrap() }));
     source.post(1, "new");
-    let chunk = snapshot::read_missed(&source.rows, &[], usize::MAX, &target.store_state().vector);
+    let chunk = service::read_missed(&source.rows, &[], usize::MAX, &target.store_state().vector);
     assert_eq!(chunk.rows, 2);
     let part = Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector: source.store_state().vector };
     assert_eq!(target.write(Write::Snapshot(part)), WriteOutcome::Done);

@@ -3,22 +3,24 @@
 
 use proptest::prelude::*;
 
+use crate::replica::digest::digest_of;
 use crate::replica::rows::{Rows, Table};
-use crate::service::admission::WriteOp;
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::Entry;
-use crate::service::post::PostId;
-use crate::service::snapshot::Part;
+use crate::replica::snapshot::Part;
+use crate::replica::trim;
+use crate::service;
 use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::host::{Host, batch, origin, say, user};
-use crate::service::{digest_of, snapshot, trim};
+use crate::service::{Write, WriteOutcome};
+use crate::social::tables::schema::Entry;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::operation::Operation;
 
 const WALL: u64 = 1_000_000;
 
 /// The first part of a snapshot, with all rows; the last one never comes.
 fn unfinished_snapshot(source: &Host) -> Part {
-    let chunk = snapshot::read_chunk(&source.rows, &[], usize::MAX);
+    let chunk = service::read_chunk(&source.rows, &[], usize::MAX);
     Part { at: Vec::new(), bytes: chunk.bytes, next: Some(vec![0xff]), vector: source.store_state().vector }
 }
 
@@ -104,7 +106,7 @@ fn orphans_are_not_sent_to_others() {
 fn an_orphaned_delete_is_reissued_to_all_hosts() {
     let (mut a, mut b, mut c) = with_orphans();
     let post = PostId { author: user(1), request: "b.00000007-3".parse().unwrap() };
-    b.ask(1, WriteOp::delete(post));
+    b.ask(1, Operation::delete(post));
     a.write(Write::Snapshot(unfinished_snapshot(&b)));
     assert_eq!((a.rows.count(Table::Posts), c.rows.count(Table::Posts)), (1, 1));
     sweep(&mut a);
@@ -120,11 +122,11 @@ fn an_orphaned_delete_of_an_edited_post_is_reissued_to_all_hosts() {
     b.register(1, "ann");
     b.try_ask(1, "post", say("hello")).unwrap();
     let post = PostId { author: user(1), request: "post".parse().unwrap() };
-    b.ask(1, WriteOp::edit(post.clone(), "hello, all".parse().unwrap()));
+    b.ask(1, Operation::edit(post.clone(), "hello, all".parse().unwrap()));
     let [mut a, mut c] = ["a", "c"].map(|name| Host::new(name, WALL));
     a.pull(&b);
     c.pull(&b);
-    b.ask(1, WriteOp::delete(post));
+    b.ask(1, Operation::delete(post));
     a.write(Write::Snapshot(unfinished_snapshot(&b)));
     sweep(&mut a);
     c.pull(&a);

@@ -1,24 +1,29 @@
 //! Retention: which rows a trim removes, which it keeps, and when it is skipped.
 
+use crate::dispatch::admission::OperationRequest;
+use crate::replica::digest::digest_of;
+use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Rows, Table};
+use crate::replica::snapshot;
+use crate::replica::trim::{RetentionLimits, Trim};
 use crate::replica::{keys, request_age};
-use crate::service::admission::{WriteOp, WriteRequest};
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::post::PostId;
-use crate::service::query::PostList;
-use crate::service::register::Source;
-use crate::service::set::{Setting, Value};
-use crate::service::tables::Tables;
+use crate::service;
 use crate::service::testing::host::{Host, key, own_entry, say, user};
-use crate::service::testing::v1::{home, new_posts};
-use crate::service::trim::{RetentionLimits, Trim};
-use crate::service::{digest_of, feed, snapshot};
+use crate::service::testing::public_site::{home, new_posts};
+use crate::service::{Write, WriteOutcome};
+use crate::social::context::Source;
+use crate::social::tables::schema::Entry;
+use crate::social::timelines::streams;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::RequestId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::{limits, time};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Timeline;
 
 /// Long after 1970, in microseconds.
 const START: u64 = 1 << 50;
@@ -55,7 +60,7 @@ fn a_count_limit_keeps_the_newest_posts_across_all_accounts() {
     host.write(newest(6));
     assert_eq!(host.store_state().trim, Hlc::ZERO, "nothing is over the count");
     host.write(newest(3));
-    assert_eq!(host.texts(1, PostList::Home), ["bob 2", "ann 3", "bob 3"]);
+    assert_eq!(host.texts(1, Timeline::Home), ["bob 2", "ann 3", "bob 3"]);
     let store_state = host.store_state();
     host.write(newest(3));
     assert_eq!(host.store_state(), store_state, "nothing to do makes no entry");
@@ -71,9 +76,9 @@ fn an_age_limit_keeps_newer_posts() {
     host.wall.0 += DAY;
     host.post(1, "new");
     host.write(keep(START, None));
-    assert_eq!(host.texts(1, PostList::Home), ["old", "new"]);
+    assert_eq!(host.texts(1, Timeline::Home), ["old", "new"]);
     host.write(keep(START + DAY, None));
-    assert_eq!(host.texts(1, PostList::Home), ["new"]);
+    assert_eq!(host.texts(1, Timeline::Home), ["new"]);
     assert_eq!(host.store_state().trim, Hlc::at(Wall(START + DAY)));
     check_digest(&host);
 }
@@ -85,7 +90,7 @@ fn one_trim_removes_a_bounded_number_of_rows() {
     let count = limits::TRIM_ROWS_MAX as u64 + 10;
     let posts = (0..count).map(|number| {
         let id = made_at(START + number * 1_000).parse().unwrap();
-        Write::Request(WriteRequest { key: key(1), id, op: say("hello"), rules: Default::default() })
+        Write::Operation(OperationRequest::from_parts(key(1), id, say("hello"), Default::default()))
     });
     host.commit(posts.collect());
     // The request rows of what was trimmed before count as well.
@@ -162,7 +167,7 @@ fn imported_posts_are_as_old_as_their_import() {
     let ids: Vec<String> = (0..10).map(|tens| made_at(START + tens * 10 * DAY)).collect();
     let like = |id: &str| {
         let post = PostId { author: user(1), request: id.parse().unwrap() };
-        WriteOp::set_post(Setting::Like, post, Value::On)
+        Operation::set_post(Collection::Like, post, Value::On)
     };
     for _ in 0..2 {
         ids.iter().for_each(|id| drop(host.try_ask(1, id, say(id)).unwrap()));
@@ -171,7 +176,7 @@ fn imported_posts_are_as_old_as_their_import() {
     host.rules.source = Source::Person;
     host.post(1, "new");
     host.write(newest(10));
-    assert_eq!(host.texts(1, PostList::Home), [&ids[1..], &["new".to_owned()]].concat());
+    assert_eq!(host.texts(1, Timeline::Home), [&ids[1..], &["new".to_owned()]].concat());
     assert_eq!(host.rows.count(Table::SettingsBySubject), 1, "the like");
     check_digest(&host);
 }
@@ -203,7 +208,7 @@ fn a_retry_of_a_trimmed_post_succeeds_and_restores_nothing() {
     here.pull(&there);
     there.pull(&here);
     for host in [&here, &there] {
-        assert!(host.texts(1, PostList::Home).is_empty());
+        assert!(host.texts(1, Timeline::Home).is_empty());
         check_digest(host);
     }
     assert_eq!(here.store_state().digest, there.store_state().digest);
@@ -226,7 +231,7 @@ fn an_entry_with_a_forgotten_id_has_no_effect_anywhere() {
     here.pull(&there);
     there.pull(&here);
     for host in [&mut here, &mut there] {
-        assert!(host.texts(1, PostList::Home).is_empty());
+        assert!(host.texts(1, Timeline::Home).is_empty());
         assert_eq!(host.rows.table(Table::Requests).len(), 1);
         check_digest(host);
         host.wall.0 = START;
@@ -242,9 +247,9 @@ fn likes_boosts_and_bookmarks_expire_after_their_post() {
     host.register(1, "ann");
     let post = PostId { author: user(1), request: made_at(START).parse().unwrap() };
     host.try_ask(1, post.request.as_str(), say("hello")).unwrap();
-    for (hours, setting) in (1..).zip([Setting::Like, Setting::Boost, Setting::Bookmark, Setting::Pin]) {
+    for (hours, setting) in (1..).zip([Collection::Like, Collection::Boost, Collection::Bookmark, Collection::Pin]) {
         host.wall.0 = START + hours * DAY / 24;
-        host.try_ask(1, &made_at(host.wall.0), WriteOp::set_post(setting, post.clone(), Value::On)).unwrap();
+        host.try_ask(1, &made_at(host.wall.0), Operation::set_post(setting, post.clone(), Value::On)).unwrap();
     }
     let tables = [Table::Settings, Table::SettingsBySubject, Table::Topics];
     let counts = |host: &Host| tables.map(|table| host.rows.count(table));
@@ -269,11 +274,11 @@ fn a_late_post_below_the_trim_is_not_kept() {
     here.write(newest(0));
     here.pull(&there);
     there.pull(&here);
-    assert!(here.texts(1, PostList::Home).is_empty());
-    assert!(there.texts(1, PostList::Home).is_empty());
+    assert!(here.texts(1, Timeline::Home).is_empty());
+    assert!(there.texts(1, Timeline::Home).is_empty());
     // This host's clock is two days behind, but its next post still gets a timestamp above the trim.
     there.post(1, "next");
-    assert_eq!(there.texts(1, PostList::Home), ["next"]);
+    assert_eq!(there.texts(1, Timeline::Home), ["next"]);
 }
 
 #[test]
@@ -284,11 +289,11 @@ fn a_snapshot_carries_the_trim_and_the_ids_of_trimmed_posts() {
     let id = made_at(START);
     source.try_ask(1, &id, say("gone")).unwrap();
     target.pull(&source);
-    assert_eq!(target.texts(1, PostList::Home), ["gone"]);
+    assert_eq!(target.texts(1, Timeline::Home), ["gone"]);
     source.write(newest(0));
     let mut empty = Host::new("c", START);
     for host in [&mut target, &mut empty] {
-        let chunk = snapshot::read_chunk(&source.rows, &[], usize::MAX);
+        let chunk = service::read_chunk(&source.rows, &[], usize::MAX);
         let vector = source.store_state().vector;
         let part = snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector };
         assert_eq!(host.write(Write::Snapshot(part)), WriteOutcome::Done);
@@ -296,9 +301,9 @@ fn a_snapshot_carries_the_trim_and_the_ids_of_trimmed_posts() {
         assert_eq!(host.store_state().trim, source.store_state().trim);
         check_digest(host);
         assert!(host.try_ask(1, &id, say("gone")).is_ok(), "a retry");
-        assert!(host.texts(1, PostList::Home).is_empty());
+        assert!(host.texts(1, Timeline::Home).is_empty());
         host.post(1, "new");
-        assert_eq!(host.texts(1, PostList::Home), ["new"], "its timestamps continue above the trim");
+        assert_eq!(host.texts(1, Timeline::Home), ["new"], "its timestamps continue above the trim");
     }
 }
 
@@ -313,9 +318,9 @@ fn a_stream_skips_trimmed_posts() {
     let shown = host.store_state().vector;
     let feeds = [home(1, 1)];
     let delivered = |rows: &Tables| {
-        let (steps, reached) = feed::advance(rows, &from, &shown, &feeds);
+        let (steps, reached) = streams::advance_streams(rows, &from, &shown, &feeds);
         assert_eq!(reached, shown);
-        steps.into_iter().flat_map(|step| new_posts(step.items.unwrap())).map(|post| post.text).collect::<Vec<_>>()
+        steps.into_iter().flat_map(|step| new_posts(step.events.unwrap())).map(|post| post.text).collect::<Vec<_>>()
     };
     assert_eq!(delivered(&host.rows), ["new"], "by the log");
     host.write(Write::Truncate(shown.clone()));

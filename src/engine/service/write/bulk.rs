@@ -5,7 +5,6 @@ use crate::dispatch::commands::stored::{CommandRequest, Performed};
 use crate::social::moderation::bulk::state::State;
 use crate::social::moderation::bulk::step::{self, Write};
 use crate::social::tables::view::View;
-use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::payload::Payload;
@@ -38,7 +37,7 @@ impl Writer<'_> {
             }
         }
         let created = self.commit.meta().entries() - entries;
-        let outcome = Box::new(build!(Outcome { has_more: created > 0, ..Outcome::default() }));
+        let outcome = Box::new(Outcome { has_more: created > 0, ..Outcome::default() });
         Ok(Performed { accepted, created, outcome })
     }
 }

@@ -6,7 +6,6 @@ use crate::replica::trim::RetentionLimits;
 use crate::social::dates::{self, retention};
 use crate::social::tables::calendar;
 use crate::social::tables::posts;
-use gaggle_base::capability;
 use gaggle_base::id::RequestId;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::payload::Payload;
@@ -22,7 +21,7 @@ impl Writer<'_> {
     pub(super) fn correct_clock(&mut self, now: Wall) -> WriteOutcome {
         let meta = self.commit.meta();
         let due = dates::due_correction(&self.commit.rows, meta.hlc, now)
-            .filter(|_| meta.version >= capability::CALENDAR && meta.origin.is_some())
+            .filter(|_| meta.origin.is_some())
             .and_then(|(correction, lead)| Some((crate::social::dates::correction_record(correction)?, lead)));
         let Some(((request, record), lead)) = due else { return WriteOutcome::Done };
         if let Err(error) = self.commit.create_own(operator_id(), request, Payload::Record(record)) {

@@ -7,9 +7,7 @@ use crate::replica::{request_age, rows};
 use crate::social::notifications::late::Inbox;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
-use gaggle_base::build;
-use gaggle_base::capability;
-use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -17,15 +15,11 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::command::Outcome;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::inbox::InboxCheckpoint;
 
 impl Writer<'_> {
     /// The outcome's `next` is the position up to which the inbox may be shown. It has none while further notices are due.
     pub(super) fn checkpoint_inbox(&mut self, user: UserId, stable: Hlc) -> Result<Performed, Refusal> {
-        if self.commit.meta().version < capability::ACTS {
-            return Err(Reason::OldCluster.into());
-        }
         let before = self.commit.meta().entries();
         let notices = self.with_inbox(user, |inbox| inbox.needs_checkpoint(stable).then(|| inbox.notices()));
         let is_complete = notices.as_ref().is_none_or(|notices| notices.len() <= limits::LATE_NOTICES_MAX);
@@ -37,7 +31,7 @@ impl Writer<'_> {
         if let Some(next) = self.commit.next_id().filter(|_| notices.is_some() && is_complete) {
             let checkpoint = InboxCheckpoint { upto, held: self.commit.meta().vector.clone(), stable };
             let key = RecordKey::Id(key_of(next.origin.host.to_string()));
-            let record = Record::from_parts(Collection::InboxCheckpoint, key, Value::of(&checkpoint));
+            let record = Record { collection: Collection::InboxCheckpoint, key, value: Value::of(&checkpoint) };
             let id = request_age::timed(self.commit.wall, key_of(rows::encode(&next)));
             self.commit.create_own(user, id, Payload::Record(record))?;
         }
@@ -46,11 +40,11 @@ impl Writer<'_> {
         Ok(Performed {
             accepted: last.map(|(hlc, entry)| Accepted { entry, hlc, user, name: String::new() }),
             created: self.commit.meta().entries() - before,
-            outcome: Box::new(build!(Outcome { next: is_complete.then_some(upto), ..Outcome::default() })),
+            outcome: Box::new(Outcome { next: is_complete.then_some(upto), ..Outcome::default() }),
         })
     }
 
     fn with_inbox<T>(&self, user: UserId, read: impl FnOnce(&Inbox<'_>) -> T) -> T {
-        read(&Inbox::new(&Viewer::new(View::new(&self.commit.rows, &self.commit.meta().vector), user, Scope::All)))
+        read(&Inbox::new(&Viewer::new(View::new(&self.commit.rows, &self.commit.meta().vector), user)))
     }
 }

@@ -4,7 +4,6 @@ use super::Writer;
 use crate::dispatch::commands::stored::Performed;
 use crate::social::federation::outgoing::{corrections, outbox, rejections};
 use crate::social::tables::view::View;
-use gaggle_base::build;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
@@ -25,7 +24,7 @@ impl Writer<'_> {
             outbox::queue(commit, &follow.activity(commit.wall))?;
         }
         let created = commit.meta().entries() - entries;
-        let outcome = Box::new(build!(Outcome { has_more: created > 0, ..Outcome::default() }));
+        let outcome = Box::new(Outcome { has_more: created > 0, ..Outcome::default() });
         Ok(Performed { accepted: None, created, outcome })
     }
 }

@@ -10,7 +10,6 @@ use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::context::AdmissionRules;
 use crate::social::federation::expiry::Expiry;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::VersionVector;
 use gaggle_base::limits;
@@ -46,7 +45,7 @@ impl Writer<'_> {
         let commit = &mut self.commit;
         let mut outcome = Outcome::default();
         let entries = commit.meta().entries();
-        if !rules.is_cut_off && commit.is_whole() && commit.meta().version >= capability::ERASURE {
+        if !rules.is_cut_off && commit.is_whole() {
             commit.index_erasable();
             let from: Option<_> = commit.rows.get(Table::Meta, POSITION).and_then(|row| rows::decode(&row));
             let round = commit.rows.get(Table::Meta, ROUND).and_then(|row| rows::decode::<Round>(&row));

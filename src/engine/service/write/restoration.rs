@@ -7,9 +7,8 @@ use crate::replica::{request_age, rows};
 use crate::social::federation::outgoing::reach;
 use crate::social::federation::restoration;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
-use gaggle_base::{build, limits};
+use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::key_of;
 use gaggle_protocol::model::remote::{RemoteActor, remote_id};
@@ -20,9 +19,6 @@ impl Writer<'_> {
     pub(super) fn restore_account(&mut self, actor: &RemoteActor) -> Result<Performed, Refusal> {
         let commit = &mut self.commit;
         let user = remote_id(&actor.uri);
-        if commit.meta().version < capability::FULL_FEDERATION {
-            return Err(Reason::OldCluster.into());
-        }
         commit.shorten_dependencies()?;
         let remaining = restoration::remaining(View::new(&commit.rows, &commit.meta().vector), user, actor);
         let has_more = remaining.len() > limits::DELETED_AT_ONCE;
@@ -42,7 +38,7 @@ impl Writer<'_> {
                 accepted = Some(Accepted { entry, hlc: commit.meta().hlc, user, name: String::new() });
             }
         }
-        let outcome = Box::new(build!(Outcome { has_more, ..Outcome::default() }));
+        let outcome = Box::new(Outcome { has_more, ..Outcome::default() });
         Ok(Performed { accepted, created: commit.meta().entries() - before, outcome })
     }
 }

@@ -19,7 +19,6 @@ use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::accepted::Accepted;
 use gaggle_protocol::model::requests::command::Outcome;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::takeover::{FormerBatch, FormerRequest};
 
 impl Writer<'_> {
@@ -48,7 +47,7 @@ impl Writer<'_> {
         let mut rejected = Vec::new();
         for (index, request) in requests.iter().enumerate() {
             let FormerRequest { key, id, op } = request.clone();
-            match self.request(&OperationRequest::from_parts(key, id, op, AdmissionRules::of_import(), Scope::All)) {
+            match self.request(&OperationRequest::from_parts(key, id, op, AdmissionRules::of_import())) {
                 Ok(_) => former::check_effect(&self.commit.rows, request)?,
                 Err(refusal) => rejected.push((index, refusal)),
             }

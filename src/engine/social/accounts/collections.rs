@@ -62,12 +62,11 @@ fn admit_display_name(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     profile::check_display_name(cx, name.as_str())
 }
 
-fn admit_bio(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+fn admit_bio(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if let Value::Text(bio) = &record.value
         && bio.is_long()
     {
-        text::TextLimit::of_site(Some(cx.widened(limits::ABOUT_CHARS_MAX, limits::WIDE_ABOUT_CHARS_MAX)))
-            .at_version(cx.version)
+        text::TextLimit::of_site(Some(limits::WIDE_ABOUT_CHARS_MAX))
             .check(bio.as_str(), "")
             .map_err(|error| bad_request(error.to_string()))?;
     }

@@ -38,7 +38,10 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str, after: &str) -> QueryRespo
         found.push((name, user));
     }
     let next = found.last().filter(|_| found.len() >= limits::ANSWER_PEOPLE_MAX).map(|(name, _)| name.clone());
-    QueryResponse::new_profiles(found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(), next)
+    QueryResponse::Profiles {
+        profiles: found.into_iter().filter_map(|(_, user)| profile::read(viewer, user)).collect(),
+        next,
+    }
 }
 
 /// The first page of [`search`] among the accounts that the viewer follows.
@@ -56,7 +59,7 @@ pub(crate) fn search_followed(viewer: &Viewer<'_>, text: &str) -> QueryResponse 
         }
     }
     let profiles = found.into_iter().filter_map(|(_, user)| profile::read(viewer, user));
-    QueryResponse::new_profiles(profiles.take(limits::ANSWER_PEOPLE_MAX).collect(), None)
+    QueryResponse::Profiles { profiles: profiles.take(limits::ANSWER_PEOPLE_MAX).collect(), next: None }
 }
 
 /// Whether each word of a folded text starts a word in an account's name or display name.
@@ -178,7 +181,7 @@ impl Page {
         self.names.truncate(max);
         let names: Vec<String> = self.names.into_iter().map(|(_, name)| name).collect();
         let next = names.last().filter(|_| more).map(|name| name.to_ascii_lowercase());
-        QueryResponse::new_names(names, next)
+        QueryResponse::Names { names, next }
     }
 }
 

@@ -24,7 +24,6 @@ use crate::social::tables::remote;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::{Viewer, web_visibility};
-use gaggle_base::build;
 use gaggle_base::convert::is_unseen;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -79,17 +78,18 @@ impl Cached for EncodedProfile {
     }
 }
 
-/// [`read`] through the cache: for the account itself with its scope, or else for an anonymous reader.
-pub(crate) fn cached(view: View<'_>, user: UserId, own: Option<Scope>) -> Option<Profile> {
-    tagged::decode(&encoded(view, user, own)?).ok()
+/// [`read`] through the cache. `reader` is the account itself, or `None` for an anonymous reader.
+pub(crate) fn cached(view: View<'_>, user: UserId, reader: Option<UserId>) -> Option<Profile> {
+    tagged::decode(&encoded(view, user, reader)?).ok()
 }
 
 /// The bytes of [`cached`].
-pub(super) fn encoded(view: View<'_>, user: UserId, own: Option<Scope>) -> Option<Vec<u8>> {
-    let (reader, scope) = own.map_or((UserId::NOBODY, Scope::Unrestricted), |scope| (user, scope));
-    let encode =
-        |view: View<'_>| EncodedProfile(read(&Viewer::new(view, reader, scope), user).as_ref().map(tagged::encode));
-    view.memoized((user, own.map(|scope| scope == Scope::All)), encode).0
+pub(super) fn encoded(view: View<'_>, user: UserId, reader: Option<UserId>) -> Option<Vec<u8>> {
+    let encode = |view: View<'_>| {
+        let viewer = reader.map_or_else(|| Viewer::anonymous(view), |reader| Viewer::new(view, reader));
+        EncodedProfile(read(&viewer, user).as_ref().map(tagged::encode))
+    };
+    view.memoized((user, reader), encode).0
 }
 
 /// [`read`], even if the account is suspended.
@@ -117,7 +117,7 @@ pub(crate) fn blank(view: View<'_>, user: UserId) -> Option<Profile> {
     let name = names::shown_or_id(view.rows, user);
     let remote = remote::actor(view.rows, user)
         .map(|actor| Box::new(RemoteProfile { uri: actor.uri, ..RemoteProfile::default() }));
-    Some(build!(Profile { user, name, remote, since: since.hlc, suspended: Some(true), ..Profile::default() }))
+    Some(Profile { user, name, remote, since: since.hlc, suspended: Some(true), ..Profile::default() })
 }
 
 /// The account that a profile has moved to.
@@ -154,7 +154,7 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
     }
     let values = extras.iter().flat_map(|extras| &extras.fields).map(|(_, value)| value.as_str());
     let texts = Vec::from_iter(std::iter::once(about.as_str()).chain(values)).join("\n");
-    Some(build!(Profile {
+    Some(Profile {
         date: None,
         mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
         remote,
@@ -186,7 +186,7 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         role: roles::of(view, user),
         admin_offer: (is_own && roles::is_offered(view, user)).then_some(true),
         ..Profile::default()
-    }))
+    })
 }
 
 /// The lowercase names of the accounts that a bio mentions, or the fields in the JSON of the preferences.
@@ -211,7 +211,7 @@ fn is_counted(viewer: &Viewer<'_>, author: UserId, subject: &[u8]) -> bool {
 
 /// Whether the viewer may know of all of an author's followers-only posts.
 fn knows_private_posts(viewer: &Viewer<'_>, author: UserId) -> bool {
-    viewer.may_know(author, Some(&build!(Restriction { visibility: Visibility::Private, ..Restriction::NOBODY })))
+    viewer.may_know(author, Some(&Restriction { visibility: Visibility::Private, ..Restriction::NOBODY }))
 }
 
 /// Whether a post or boost counts as its author's activity for the viewer.
@@ -266,7 +266,7 @@ fn may_deceive(name: &str) -> bool {
 
 /// Rejects a display name that is too long, or could pass for another account's.
 pub(crate) fn check_display_name(cx: Context<'_>, name: &str) -> Result<(), Refusal> {
-    let max = cx.widened(limits::DISPLAY_NAME_CHARS_MAX, limits::WIDE_DISPLAY_NAME_CHARS_MAX);
+    let max = limits::WIDE_DISPLAY_NAME_CHARS_MAX;
     if text::graphemes(name) > max {
         return Err(bad_request(format!("a display name may have up to {max} characters")));
     }

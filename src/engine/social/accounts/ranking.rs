@@ -14,7 +14,6 @@ use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::Viewer;
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -22,7 +21,6 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::query::{DirectoryOrder, TimeRange};
 use gaggle_protocol::model::requests::response::QueryResponse;
-use gaggle_protocol::unknown_variant;
 
 /// About how many rows it takes to rank one account.
 const ROWS_PER_ACCOUNT: usize = 8;
@@ -32,8 +30,8 @@ const ESTABLISHED_ACCOUNTS: usize = 2;
 
 /// The accounts that do not count for trends and suggestions. A new site has only newcomers, so there everybody counts.
 pub(crate) fn unranked<'a>(rows: &dyn Rows, newcomers: Newcomers<'a>) -> Option<Newcomers<'a>> {
-    let (_, early) = registered(rows, "", build!(TimeRange { from_oldest: true, ..TimeRange::ALL }))
-        .nth(ESTABLISHED_ACCOUNTS - 1)?;
+    let (_, early) =
+        registered(rows, "", TimeRange { from_oldest: true, ..TimeRange::ALL }).nth(ESTABLISHED_ACCOUNTS - 1)?;
     (!newcomers.is_new(early)).then_some(newcomers)
 }
 
@@ -50,10 +48,9 @@ pub(crate) fn read(viewer: &Viewer<'_>, order: DirectoryOrder, offset: u32, limi
             accounts.sort_by_cached_key(|user| Reverse(profile::last_post(viewer, *user)));
             accounts
         }),
-        _ => unknown_variant(),
     };
     let page = ranked.into_iter().skip(offset).take(limit);
-    QueryResponse::new_profiles(page.filter_map(|user| profile::read(viewer, user)).collect(), None)
+    QueryResponse::Profiles { profiles: page.filter_map(|user| profile::read(viewer, user)).collect(), next: None }
 }
 
 /// The `count` discoverable accounts that posted or boosted last, unless ranking all accounts is cheaper than finding them.

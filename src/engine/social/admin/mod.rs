@@ -31,7 +31,6 @@ use gaggle_protocol::model::requests::admin_views::{EventView, Listing};
 use gaggle_protocol::model::requests::query::{AdminQuery, TimeRange};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::admin::{Event, Role};
-use gaggle_protocol::unknown_variant;
 
 /// Evaluates a query. `user` is the account that the request acts for.
 pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<QueryResponse, Refusal> {
@@ -68,7 +67,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         AdminQuery::BlockedFollows(owner, domain) => {
             Value::of(&domain_blocks::follows::cuts(view, user, *owner, domain)?)
         }
-        AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)?),
+        AdminQuery::BulkAction(id) => Value::of(&bulk::read(view, *id)),
         AdminQuery::BulkActions(subject, range) => Value::of(&bulk::list(view, *subject, *range)),
         AdminQuery::Waves(query) => waves::read(view, user, query)?,
         AdminQuery::WaveSenders(wave, before) => Value::of(&waves::sender_page(view, user, *wave, *before)),
@@ -76,7 +75,6 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             return Ok(trends::read_for_staff(view, *kind, *now, *offset, *limit));
         }
         AdminQuery::RejectedTrends(hashes) => Value::of(&trends::rejected(view, hashes)),
-        _ => unknown_variant(),
     }))
 }
 

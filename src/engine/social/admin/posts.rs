@@ -20,13 +20,13 @@ use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::posts::quote::QuoteState;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::admin_views::{Listing, ModeratedPost, SinceReport};
-use gaggle_protocol::model::requests::query::{Scope, TimeRange};
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::requests::response::{PostView, Quote};
 use gaggle_protocol::model::users::admin::Report;
 
 /// A post, whatever its audience, and also if it is removed. The caller has decided that moderators may see it.
 pub(super) fn reveal(view: View<'_>, id: &PostId) -> Option<ModeratedPost> {
-    let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
+    let operator = Viewer::new(view, operator_id()).moderating();
     Some(moderated(view, Reader::new(&operator, Filter::Removed).read(&view.post(id)?)?))
 }
 
@@ -39,7 +39,7 @@ pub(super) fn as_reported(view: View<'_>, id: &PostId, evidence: Option<Evidence
         Some(_) => SinceReport::Edited,
         None => SinceReport::Deleted,
     });
-    let operator = Viewer::new(view, operator_id(), Scope::All).moderating();
+    let operator = Viewer::new(view, operator_id()).moderating();
     let post = operator.reveal(Renderer::new(view).evidence(id, evidence))?;
     Some(ModeratedPost { since_report, ..moderated(view, post) })
 }
@@ -68,7 +68,7 @@ pub(super) struct Moderator<'a> {
 
 impl<'a> Moderator<'a> {
     pub(super) fn new(view: View<'a>, user: UserId) -> Self {
-        Self { viewer: Viewer::new(view, user, Scope::All), reported: OnceCell::new() }
+        Self { viewer: Viewer::new(view, user), reported: OnceCell::new() }
     }
 
     pub(super) fn read(&self, id: &PostId) -> Option<ModeratedPost> {

@@ -4,7 +4,7 @@ use super::accounts;
 use crate::social::accounts::ranking;
 use crate::social::auth::issuers;
 use crate::social::auth::sign_up_defences;
-use crate::social::moderation::{self, bulk};
+use crate::social::moderation::{self};
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::scan::Ids;
@@ -60,7 +60,6 @@ fn page<T: minicbor::Encode<()>>(
     candidates: impl Iterator<Item = (Hlc, UserId)>,
     load: impl Fn(UserId) -> Option<T>,
 ) -> Result<Listing<T>, Refusal> {
-    bulk::check_version(view)?;
     let mut pager = Pager::new(range);
     for (at, user) in candidates.filter(|(_, user)| matches(view, selection, *user)) {
         if load(user).is_some_and(|item| !pager.push(at, item)) {

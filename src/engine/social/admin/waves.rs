@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::posts::Moderator;
-use crate::replica::meta;
 use crate::social::moderation::bulk::state::action_of;
 use crate::social::moderation::causes::{History, Write};
 use crate::social::moderation::newcomers::Newcomers;
@@ -13,10 +12,9 @@ use crate::social::moderation::{self, bulk};
 use crate::social::tables::by_time;
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
-use gaggle_base::{build, capability};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
@@ -39,9 +37,6 @@ const PAGE_SENDERS: usize = 100;
 
 /// Evaluates a query for staff or operators.
 pub(super) fn read(view: View<'_>, user: UserId, query: &WaveQuery) -> Result<Value, Refusal> {
-    if meta::version(view.rows) < capability::WAVES {
-        return Err(Reason::OldCluster.into());
-    }
     Ok(match query {
         WaveQuery::Cases(selection) => {
             let reader = reader(view, user);
@@ -90,8 +85,7 @@ fn is_decided(view: View<'_>, (user, posts): &Posts, actions: &[BulkView]) -> bo
 
 /// The bulk actions that have suspended senders of a case.
 fn actions(view: View<'_>, group: &Group) -> Vec<BulkView> {
-    let of_wave =
-        |id| bulk::list(view, Some(subject(id)), build!(TimeRange { after: Some(id), ..TimeRange::ALL })).found;
+    let of_wave = |id| bulk::list(view, Some(subject(id)), TimeRange { after: Some(id), ..TimeRange::ALL }).found;
     group.ids().into_iter().flat_map(of_wave).map(|(_, action)| action).collect()
 }
 

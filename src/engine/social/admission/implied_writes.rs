@@ -23,7 +23,6 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::{given_id, names, records, remote};
 use crate::social::viewer::Viewer;
 use crate::social::{graph, standing};
-use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
@@ -33,7 +32,6 @@ use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_
 use gaggle_protocol::model::requests::act::Attempt;
 use gaggle_protocol::model::requests::dated::Dated;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 
 /// What the primary writes along with a request.
 pub(crate) struct Implied {
@@ -60,12 +58,10 @@ pub(crate) fn records(
         (_, Payload::Revision(Revision { post, change, .. }))
             if change.is_delete() && names::is_remote(cx.rows, post.author) =>
         {
-            let part = |key| Record::from_parts(Collection::RemotePart, RecordKey::Id(key), Value::Off);
+            let part = |key| Record { collection: Collection::RemotePart, key: RecordKey::Id(key), value: Value::Off };
             (post.author, of_records(remote::parts_of(cx.rows, post).into_iter().map(part).collect()))
         }
-        (_, Payload::Record(report))
-            if report.collection == Collection::Report && cx.version >= capability::EVIDENCE =>
-        {
+        (_, Payload::Record(report)) if report.collection == Collection::Report => {
             (operator_id(), of_records(evidence::capture(cx, report)))
         }
         (_, Payload::Record(record)) if let Some(follower) = graph::blocked_follower(cx, record) => {
@@ -96,7 +92,7 @@ pub(crate) fn records(
 /// The records that an entry, and what it implies already, cause for other accounts: notices for the staff, the notifications of an edit, and the
 /// notes of former followers.
 pub(crate) fn for_others(cx: Context<'_>, entry: &Entry, earlier: &[Implied]) -> Vec<Implied> {
-    if cx.version < capability::FULL_FEDERATION || cx.is_import() {
+    if cx.is_import() {
         return Vec::new();
     }
     let mut all = Vec::from_iter(site::caused_by(cx, entry).map(|notice| (operator_id(), notice)));
@@ -150,14 +146,16 @@ fn edit_notifications(cx: Context<'_>, post: &PostId) -> Vec<(UserId, Record)> {
     let boosters = records::owners(cx.rows, &[Collection::Boost], &key).into_iter();
     for user in boosters
         .filter(|user| *user != post.author && !names::is_remote(cx.rows, *user))
-        .filter(|user| Viewer::new(cx.view(), *user, Scope::All).check_readable(post).is_ok())
+        .filter(|user| Viewer::new(cx.view(), *user).check_readable(post).is_ok())
         .take(limits::EDIT_NOTIFICATIONS_MAX)
     {
         let values = records::is_on(cx.rows, user, Collection::EditNotification, &key)
             .then_some(Value::Off)
             .into_iter()
             .chain([Value::On]);
-        all.extend(values.map(|value| (user, Record::from_parts(Collection::EditNotification, key.clone(), value))));
+        all.extend(
+            values.map(|value| (user, Record { collection: Collection::EditNotification, key: key.clone(), value })),
+        );
     }
     all
 }
@@ -171,10 +169,8 @@ pub(crate) fn for_federation(cx: Context<'_>, entry: &Entry) -> Vec<Implied> {
         let request = request_age::timed(cx.wall, key_of(rows::encode(&(entry.id, &record))));
         (owner, request, Payload::Record(record))
     });
-    let ended = ended.filter(|(.., payload)| payload.since() <= cx.version);
     let addressed = all.iter().flat_map(|outgoing| outgoing.to.iter().copied());
-    let may_hold = !cx.is_remote() && cx.version >= capability::ERASURE;
-    let holds = if may_hold { accounts::holds(cx.rows, &entry.payload, addressed) } else { Vec::new() };
+    let holds = if cx.is_remote() { Vec::new() } else { accounts::holds(cx.rows, &entry.payload, addressed) };
     let records = (0..).zip(&all).map(|(index, outgoing)| outbox::record(entry.id, entry.hlc, index, outgoing));
     let records = records.map(|(request, payload)| (operator_id(), request, payload));
     ended.chain(holds).chain(records).map(|(owner, request, payload)| Implied { owner, request, payload }).collect()
@@ -189,11 +185,11 @@ pub(crate) fn exclusions(cx: Context<'_>, payload: &mut Payload) -> Vec<Implied>
 /// The record that marks a post's entry as a further attempt, or as the first that its author sends with a key. It decides
 /// which [id](given_id) a post keeps.
 pub(crate) fn attempt(cx: Context<'_>, next: EntryId, payload: &Payload, attempt: Attempt) -> Option<Implied> {
-    if !matches!(payload, Payload::Post(_)) || cx.version < capability::ACTS {
+    if !matches!(payload, Payload::Post(_)) {
         return None;
     }
     let key = given_id::mark_key(cx.rows, PostId { author: cx.user, request: cx.id.clone() }, attempt)?;
-    let record = Record::from_parts(Collection::PostAttempt, key, Value::of(&attempt));
+    let record = Record { collection: Collection::PostAttempt, key, value: Value::of(&attempt) };
     let request = request_age::timed(cx.wall, key_of(rows::encode(&(next, Collection::PostAttempt))));
     Some(Implied { owner: cx.user, request, payload: Payload::Record(record) })
 }

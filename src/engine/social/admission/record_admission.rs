@@ -32,7 +32,7 @@ pub(crate) fn resolve(cx: Context<'_>, request: &Record<String>) -> Result<Recor
     if let (RecordKey::Tag(tag), false) = (&mut key, cx.is_import() || request.collection == Collection::FeaturedTag) {
         *tag = hashtags::as_followed(cx.view(), cx.user, tag);
     }
-    Ok(Record::from_parts(request.collection, key, request.value.clone()))
+    Ok(Record { collection: request.collection, key, value: request.value.clone() })
 }
 
 /// Admits a write of a record.
@@ -161,7 +161,11 @@ pub(crate) fn earlier(cx: Context<'_>, request: &Record<String>, subject: &[u8])
             std::str::from_utf8(stored).ok().filter(|stored| text::tag_key(stored) == text::tag_key(tag.as_str()))
         && let Ok(stored) = stored.parse()
     {
-        return vec![Record::from_parts(request.collection, RecordKey::Tag(stored), request.value.clone())];
+        return vec![Record {
+            collection: request.collection,
+            key: RecordKey::Tag(stored),
+            value: request.value.clone(),
+        }];
     }
     let before = |name: &str| {
         subject.get(1..).and_then(keys::parse_user).filter(|user| names::may_be_called(cx.rows, *user, name))
@@ -169,7 +173,7 @@ pub(crate) fn earlier(cx: Context<'_>, request: &Record<String>, subject: &[u8])
     let now = |name: &str| names::resolve_name(cx.rows, name);
     let record = |resolve: &dyn Fn(&str) -> Option<UserId>| {
         let key = request.key.clone().try_map(|name| resolve(&name).ok_or(())).ok()?;
-        Some(Record::from_parts(request.collection, key, request.value.clone()))
+        Some(Record { collection: request.collection, key, value: request.value.clone() })
     };
     record(&before).into_iter().chain(record(&now)).collect()
 }

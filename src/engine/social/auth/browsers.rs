@@ -40,7 +40,9 @@ pub(crate) fn logouts(cx: Context<'_>, new: &Value) -> Vec<Record> {
         })
     };
     let browsers = others.filter(|device| browser::is_name(&device.name) && is_session(device)).take(LOGOUTS_MAX);
-    browsers.map(|device| Record::from_parts(Collection::Device, RecordKey::Id(device.key), Value::Off)).collect()
+    browsers
+        .map(|device| Record { collection: Collection::Device, key: RecordKey::Id(device.key), value: Value::Off })
+        .collect()
 }
 
 /// The time and the JSON of each app's registration, or `None` if the site is too large to search.

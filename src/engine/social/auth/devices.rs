@@ -17,7 +17,6 @@ use crate::social::dates;
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
-use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
@@ -120,7 +119,7 @@ fn all(rows: &dyn Rows, user: UserId) -> impl Iterator<Item = (Hlc, UserId)> {
     let has_record = records::last(rows, user, Collection::Device, &RecordKey::Id(user)).is_some();
     let mut found =
         Vec::from_iter(names::registration(rows, user).filter(|_| !has_record).map(|(at, _)| (at.hlc, user)));
-    let valid = build!(TimeRange { after: Some(lockout), from_oldest: true, ..TimeRange::ALL });
+    let valid = TimeRange { after: Some(lockout), from_oldest: true, ..TimeRange::ALL };
     let indexed = Derived::open(rows).map(|derived| derived.dated(Index::Keys(user, Collection::Device), valid));
     if indexed.is_none() {
         records::each_write(rows, user, Collection::Device, &mut |at, row| {
@@ -158,7 +157,7 @@ fn is_device(rows: &dyn Rows, user: UserId, key: UserId) -> bool {
 
 /// The record that adds the caller's key to an account.
 pub(crate) fn added(cx: Context<'_>) -> Record {
-    Record::from_parts(Collection::Device, RecordKey::Id(UserId::of(&cx.key)), Value::On)
+    Record { collection: Collection::Device, key: RecordKey::Id(UserId::of(&cx.key)), value: Value::On }
 }
 
 /// Admits a new key that presents a code or the password, or the revocation of a key.
@@ -186,7 +185,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             check_login(cx, user, code).map(|()| added(cx))
         }
         (RecordKey::Id(key), Value::On) if cx.is_takeover() => {
-            Ok(Record::from_parts(Collection::Device, RecordKey::Id(*key), Value::On))
+            Ok(Record { collection: Collection::Device, key: RecordKey::Id(*key), value: Value::On })
         }
         (RecordKey::Id(key), Value::Off) => {
             let key = &added_with_code(cx, *key).filter(|_| cx.is_job()).unwrap_or(*key);
@@ -199,7 +198,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             if may_be_last && !cx.is_import() && all(cx.rows, cx.user).nth(1).is_none() {
                 return reject(ErrorCode::Oneself, "this is your only device: add another one first");
             }
-            Ok(Record::from_parts(Collection::Device, RecordKey::Id(*key), Value::Off))
+            Ok(Record { collection: Collection::Device, key: RecordKey::Id(*key), value: Value::Off })
         }
         (_, _) => Err(bad_request("a device is added by a code and revoked by its id")),
     }
@@ -208,7 +207,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 /// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
 fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
     moderation::check_enabled(cx.rows, user)?;
-    if cx.rules.source == Source::Door && !code.starts_with(GRANT) && cx.version >= gaggle_base::capability::STANDING {
+    if cx.rules.source == Source::Door && !code.starts_with(GRANT) {
         return moderation::check_not_locked(cx.rows, user);
     }
     moderation::check_active(cx.rows, user)

@@ -13,7 +13,6 @@ use crate::social::moderation;
 use crate::social::tables::journal;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -82,7 +81,7 @@ fn events_near(view: View<'_>, at: Hlc, action: &str) -> impl Iterator<Item = (H
     let distance = Hlc::at(Wall(micros(EVENT_DISTANCE_MAX))).0;
     let after = Some(Hlc(at.0.saturating_sub(distance)));
     let before = Some(Hlc(at.0.saturating_add(distance)));
-    let range = build!(TimeRange { before, after, from_oldest: true, ..TimeRange::ALL });
+    let range = TimeRange { before, after, from_oldest: true, ..TimeRange::ALL };
     let mut found = Vec::new();
     journal::walk(view, Collection::AuditLog, range, &mut |item, record| {
         let event = record.value.get::<Event>().filter(|event| event.action == action);

@@ -2,20 +2,18 @@
 
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::commands::stored::CommandRequest;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANONYMOUS, BOB, CAT, club, text};
 use crate::service::testing::host::{Host, key, user};
+use crate::service::{Write, WriteOutcome};
 use crate::social::auth::devices;
 use crate::social::context::Source;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::{Readers, Registration};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::access::InviteTerms;
 use gaggle_protocol::model::users::admin::{Event, Role};
 
@@ -23,7 +21,7 @@ const UNTIL: Wall = Wall(1_000_000_000);
 
 fn site() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.write(Write::RaiseVersion(9));
     host.rules.registration = Registration::Invite;
     host
 }
@@ -31,7 +29,7 @@ fn site() -> Host {
 fn operate(host: &mut Host, op: Operation) {
     let id = host.fresh_id().parse().unwrap();
     let rules = host.rules.clone();
-    let request = OperationRequest::from_parts(operator_key(), id, op, rules, Scope::All);
+    let request = OperationRequest::from_parts(operator_key(), id, op, rules);
     let outcome = host.write(Write::Operation(request));
     assert!(matches!(outcome, WriteOutcome::Request(Ok(_))), "{outcome:?}");
 }
@@ -57,7 +55,7 @@ fn on_a_private_site_no_error_reveals_whether_a_name_exists() {
         probes.map(|op| {
             let id = host.fresh_id().parse().unwrap();
             let rules = host.rules.clone();
-            let request = OperationRequest::from_parts(key(ANONYMOUS), id, op, rules, Scope::All);
+            let request = OperationRequest::from_parts(key(ANONYMOUS), id, op, rules);
             let outcome = host.write(Write::Operation(OperationRequest { readers: Readers::People, ..request }));
             let WriteOutcome::Request(result) = outcome else { panic!("not a result") };
             result.unwrap_err()

@@ -151,7 +151,7 @@ fn blank_profile(commit: &mut Commit<'_, Payload>, owner: UserId) -> usize {
     }
 
     let blank = Value::of(&RemoteActor { profile: Body::default(), ..actor });
-    let record = Payload::Record(Record::from_parts(Collection::RemoteActor, RecordKey::Own, blank));
+    let record = Payload::Record(Record { collection: Collection::RemoteActor, key: RecordKey::Own, value: blank });
     if let Err(error) = commit.create_own(owner, request_age::timed(commit.wall, key_of(owner.0)), record) {
         tracing::warn!(%error, "cannot remove the profile of a deleted account");
         return 0;

@@ -29,7 +29,6 @@ use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::RecordRow;
 use ended::Clocks;
-use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
@@ -40,7 +39,6 @@ use plan::History;
 
 /// One step of a pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CompactionStep {
     /// When the pass began.
     now: Wall,
@@ -120,8 +118,7 @@ impl CompactionStep {
     pub(crate) fn perform(&self, commit: &mut Commit<'_, Payload>) -> Option<Self> {
         let meta = commit.meta();
         // During a snapshot, a record's history may have gaps.
-        let can_compact =
-            commit.is_whole() && meta.vector.covers(&self.stable) && meta.version >= capability::COMPACTION;
+        let can_compact = commit.is_whole() && meta.vector.covers(&self.stable);
         let is_purge = matches!(self.position, Position::Ended(_) | Position::Purge(_));
         if !is_purge && !can_compact {
             return None;

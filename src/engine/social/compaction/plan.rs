@@ -20,16 +20,14 @@ use uuid::Uuid;
 
 use super::streamed;
 use crate::replica::rows::{Rows, Table, Walk};
-use crate::replica::{cutoff, keys, meta, request_age};
+use crate::replica::{cutoff, keys, request_age};
 use crate::social::tables::policy::{Declared, Flag, Writers};
 use crate::social::tables::records::RecordRow;
-use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::Value;
-use gaggle_protocol::unknown_variant;
 
 /// Whether a collection's last tombstones are removed too. Readers load the limited collections whole.
 pub(super) fn drops_tombstones(collection: Collection) -> bool {
@@ -92,7 +90,6 @@ impl History {
                 Value::On => State::On,
                 Value::Off => State::Off,
                 Value::Text(_) | Value::Typed(_) => State::Value,
-                _ => unknown_variant(),
             };
             // A job's write is backdated, so only its id says when it was made.
             let made = request_age::made_at(&cause.request).filter(|made| *made <= now).unwrap_or_default();
@@ -111,9 +108,7 @@ impl History {
 
     /// The next cutoff, if one is worth its own rows.
     pub(super) fn plan(&self, rows: &dyn Rows, owner: UserId, collection: Collection) -> Option<Plan> {
-        if let Some(ended) = self.ended.filter(|_| collection == Collection::ScheduledPost)
-            && meta::version(rows) >= capability::FINAL_CUTOFFS
-        {
+        if let Some(ended) = self.ended.filter(|_| collection == Collection::ScheduledPost) {
             return Some(Plan { cutoff: cutoff::final_id(ended), removed: self.len() });
         }
         let read = streamed::first_read(rows, owner, collection, self.writes.first()?.at);

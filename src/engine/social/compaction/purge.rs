@@ -17,7 +17,6 @@ use gaggle_base::time::{Hlc, micros};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::Value;
-use gaggle_protocol::unknown_variant;
 
 /// Checks some of the `held` entries from a key on. Returns where to continue.
 pub(super) fn step(commit: &mut Commit<'_, Payload>, from: &[u8], held: &VersionVector) -> Option<Vec<u8>> {
@@ -59,7 +58,6 @@ fn removed_since(rows: &dyn Rows, entry: &Entry<Payload>) -> Option<Hlc> {
                 .then_some(entry.hlc);
         }
         Payload::Register(_) | Payload::Trim(_) | Payload::Revision(_) => return None,
-        _ => unknown_variant(),
     };
     posts::gone_since(rows, &post, entry.hlc)
 }

@@ -74,5 +74,5 @@ pub(crate) fn tombstone(rows: &dyn Rows, id: &RequestId, payload: &Payload) -> O
     let latest = request_age::made_at(id)?.0.saturating_add(micros(limits::REQUEST_MEMORY));
     let at = Hlc::at(Wall(ended.map_or(latest, |ended| ended.0 + 1_000)));
     let is_gone = records::last(rows, owner, collection, &key).is_none();
-    is_gone.then_some((at, owner, Payload::Record(Record::from_parts(collection, key, Value::Off))))
+    is_gone.then_some((at, owner, Payload::Record(Record { collection, key, value: Value::Off })))
 }

@@ -10,17 +10,19 @@ use uuid::Uuid;
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
 use crate::replica::digest::Digested;
+use crate::replica::digest::digest_of;
+use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Rows, Table};
 use crate::replica::snapshot::Part;
 use crate::replica::trim::RetentionLimits;
 use crate::replica::{entry, merge};
-use crate::service::admission::{AdmissionResult, AdmissionRules};
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::tables::Tables;
+use crate::service;
+use crate::service::AdmissionResult;
 use crate::service::testing::federation::{EVE, connected, newest};
 use crate::service::testing::host::{Host, key, refused, user};
-use crate::service::{digest_of, snapshot};
+use crate::service::{Write, WriteOutcome};
 use crate::social::compaction::CompactionStep;
+use crate::social::context::AdmissionRules;
 use crate::social::counts;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -52,7 +54,7 @@ fn uuid_at(micros: u64, number: usize) -> Uuid {
 }
 
 fn request(host: &mut Host, who: u8, id: &RequestId, op: Operation) -> AdmissionResult {
-    let request = OperationRequest::from_parts(key(who), id.clone(), op, host.rules.clone(), Scope::All);
+    let request = OperationRequest::from_parts(key(who), id.clone(), op, host.rules.clone());
     let WriteOutcome::Request(result) = host.write(Write::Operation(request)) else { panic!("not a result") };
     result
 }
@@ -82,7 +84,7 @@ fn mark(collection: Collection, value: Value) -> Operation {
 /// Hosts that hold two accounts and a post.
 fn cluster() -> [Host; 3] {
     let mut hosts = ["a", "b", "c"].map(|name| Host::new(name, NOW));
-    hosts.iter_mut().for_each(|host| drop(host.commit(vec![Write::RaiseVersion(limits::VERSION_10), Write::Index])));
+    hosts.iter_mut().for_each(|host| drop(host.commit(vec![Write::RaiseVersion(10), Write::Index])));
     hosts[0].register(ANN, "ann");
     hosts[0].register(BOB, "bob");
     request(&mut hosts[0], ANN, &"post".parse().unwrap(), post()).unwrap();
@@ -125,7 +127,7 @@ fn purge_after(host: &mut Host, days: u64) {
 
 /// A whole snapshot.
 fn snapshot_of(host: &Host) -> Part {
-    let chunk = snapshot::read_chunk(&host.rows, &[], usize::MAX);
+    let chunk = service::read_chunk(&host.rows, &[], usize::MAX);
     Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector: host.store_state().vector }
 }
 
@@ -182,7 +184,7 @@ fn nothing_is_removed_before_the_upgrade_or_before_every_host_holds_the_later_wr
     let stable = host.store_state().vector;
     (1..5).for_each(|number| drop(run(&mut host, BOB, marker(number))));
     assert_eq!(compact_after(&mut host, 9), 0);
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     host.write(Write::Compact(CompactionStep::first(host.wall, stable)));
     assert_eq!(values(&host, Collection::HomeRead, &RecordKey::Own).len(), 5);
 }
@@ -218,12 +220,12 @@ fn the_ip_address_of_a_sign_up_leaves_every_host_after_30_days() {
         rows.any(|(_, row)| row.windows(IP.len()).any(|bytes| bytes == IP))
     };
     let [mut a, mut b, _] = cluster();
-    a.write(Write::RaiseVersion(limits::VERSION_14));
-    b.write(Write::RaiseVersion(limits::VERSION_14));
+    a.write(Write::RaiseVersion(14));
+    b.write(Write::RaiseVersion(14));
     let op =
         Operation::set(Collection::SignUpAddress, RecordKey::Id(user(BOB)), Value::of(&std::net::IpAddr::from(IP)));
     let id = uuid_at(a.wall.0, 0).into();
-    a.write(Write::Operation(OperationRequest::from_parts(operator_key(), id, op, a.rules.clone(), Scope::All)));
+    a.write(Write::Operation(OperationRequest::from_parts(operator_key(), id, op, a.rules.clone())));
     compact_after(&mut a, 29);
     b.pull(&a);
     assert!(has_address(&a) && has_address(&b));
@@ -334,9 +336,8 @@ fn ids_of_one_millisecond_expire_in_bounded_steps() {
 fn streamed(host: &Host) -> Vec<RequestId> {
     let kind = StreamKind::Home;
     let readers = Readers::Everybody;
-    let scope = Scope::All;
     let stream =
-        StreamSubscription { is_for_app: false, feed: FeedId(1), user: user(BOB), account: None, kind, readers, scope };
+        StreamSubscription { is_for_app: false, feed: FeedId(1), user: user(BOB), account: None, kind, readers };
     let (steps, _) = advance_streams(&host.rows, &VersionVector::new(), &host.store_state().vector, &[stream]);
     let events = steps.into_iter().flat_map(|step| step.events.unwrap());
     let posts = events.filter_map(StreamEvent::into_post).filter(|post| post.details.boosted_by.is_none());

@@ -9,7 +9,6 @@ use gaggle_protocol::model::cluster::calendar::{Calendar, PostDates};
 use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, ModeratedPost, ReportView, SiteInfo};
 use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse, StreamEvent};
 use gaggle_protocol::model::users::account::Profile;
-use gaggle_protocol::unknown_variant;
 
 /// A response, or a part of one, that has timestamps.
 pub(crate) trait Annotate {
@@ -71,7 +70,6 @@ impl Annotate for StreamEvent {
             Self::Post(post) | Self::Edited(post) => post.annotate(calendar),
             Self::Notification { notification, .. } => notification.annotate(calendar),
             Self::Deleted { .. } | Self::Gone { .. } => {}
-            _ => unknown_variant(),
         }
     }
 }
@@ -91,7 +89,6 @@ impl Annotate for QueryResponse {
             Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
             // These timestamps are only positions.
             Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
-            _ => unknown_variant(),
         }
     }
 }

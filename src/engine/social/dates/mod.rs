@@ -61,6 +61,7 @@ fn shows_jump(rows: &dyn Rows, calendar: &Calendar, newest: Hlc, now: Wall) -> b
 /// The request id and record of a correction. Of the corrections that several hosts make at one timestamp, the earliest sorts last.
 pub(crate) fn correction_record(correction: Correction) -> Option<(RequestId, Record)> {
     let key = UserId((u128::from(correction.from.0) << 64 | u128::from(!correction.date.0)).to_be_bytes());
-    let record = Record::from_parts(Collection::ClockCorrection, RecordKey::Id(key), Value::of(&correction));
+    let record =
+        Record { collection: Collection::ClockCorrection, key: RecordKey::Id(key), value: Value::of(&correction) };
     Some((format!("clock-{key}").parse().ok()?, record))
 }

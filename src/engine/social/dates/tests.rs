@@ -2,16 +2,15 @@
 
 use crate::dispatch::admission::OperationRequest;
 use crate::replica::trim::RetentionLimits;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, merge, new_post, replica_of};
 use crate::service::testing::host::{Host, refused, user};
+use crate::service::{Write, WriteOutcome};
 use crate::social::tables::calendar;
 use crate::social::tables::view::View;
 use crate::tasks;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::posts::poll::{Poll, Vote};
@@ -37,9 +36,9 @@ fn correct(host: &mut Host) -> bool {
 /// A host that has corrected its dates, after another one wrote ten days ahead.
 fn corrected(write: impl Fn(&mut Host)) -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     let mut wrong = replica_of(&host);
-    wrong.write(Write::RaiseVersion(limits::VERSION_10));
+    wrong.write(Write::RaiseVersion(10));
     wrong.wall = Wall(NOW + 10 * DAY);
     wrong.publish(ANN, public("ahead"));
     write(&mut wrong);
@@ -55,7 +54,7 @@ fn dates(host: &Host) -> Vec<Wall> {
 }
 
 fn exported(host: &Host) -> Vec<Wall> {
-    let response = host.evaluate(operator_id(), Scope::All, Query::Export(Default::default(), Scope::All));
+    let response = host.evaluate(operator_id(), Query::Export(Default::default(), Scope::All));
     let Ok(QueryResponse::Exported { items, .. }) = response else { panic!("{response:?}") };
     items.iter().map(|item| item.at.wall()).filter(|at| at.0 >= NOW).collect()
 }
@@ -71,7 +70,7 @@ fn ids_rise_and_dates_are_exact_until_the_clock_has_caught_up_and_after() {
         assert_eq!(calendar::load(&host.rows).timestamp(host.wall).0 / 16, host.store_state().hlc.0 / 16);
         assert!(!correct(&mut host));
     }
-    let streamed = host.events(CAT, Scope::All, StreamKind::Public, &VersionVector::new()).into_iter();
+    let streamed = host.events(CAT, StreamKind::Public, &VersionVector::new()).into_iter();
     let streamed = streamed.filter_map(StreamEvent::into_post).map(|post| post.listed_at()).collect();
     for found in [dates(&host), dates(&replica_of(&host)), exported(&host), streamed] {
         assert_eq!(found, expected);
@@ -88,7 +87,7 @@ fn dates_survive_a_second_wrong_clock_and_an_import() {
     }
     host.wall = Wall(NOW + 3 * DAY);
     assert!(correct(&mut host));
-    host.publish(ANN, build!(NewPost { created: Some(Hlc::at(Wall(NOW + 2 * DAY))), ..public("imported") }));
+    host.publish(ANN, NewPost { created: Some(Hlc::at(Wall(NOW + 2 * DAY))), ..public("imported") });
     assert_eq!(dates(&host), [0, 1, 2, 3].map(|days| Wall(NOW + days * DAY)));
 }
 
@@ -102,7 +101,7 @@ fn clocks_that_are_behind_redate_no_history_and_expire_nothing() {
     let before = dates(&host);
     host.wall = Wall(NOW - DAY);
     assert!(!correct(&mut host), "older processes could not read it");
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     assert_eq!(host.write(Write::CorrectClock(Wall(DAY))), WriteOutcome::Done, "1970");
     assert!(correct(&mut host));
     assert_eq!(dates(&host), before);
@@ -116,9 +115,9 @@ fn clocks_that_are_behind_redate_no_history_and_expire_nothing() {
 #[test]
 fn polls_and_mutes_end_on_time() {
     let mut host = corrected(|_| {});
-    let poll = build!(Poll { options: vec!["a".into(), "b".into()], seconds: 3_600, ..Poll::default() });
+    let poll = Poll { options: vec!["a".into(), "b".into()], seconds: 3_600, ..Poll::default() };
     let vote = Value::of(&Vote { poll: poll.fingerprint(), choices: vec![0] });
-    let post = host.publish(ANN, build!(NewPost { poll: Some(poll.into()), ..public("which?") }));
+    let post = host.publish(ANN, NewPost { poll: Some(poll.into()), ..public("which?") });
     let end = Wall(host.wall.0 + HOUR);
     assert_eq!(host.view(BOB, &post).unwrap().details.poll.unwrap().ends, end);
     host.run(CAT, Operation::set_account(Collection::Mute, "ann", Value::On));
@@ -141,7 +140,7 @@ fn a_job_that_a_fast_clock_stored_runs_on_time() {
         let key = operator_key();
         let id = job.task.enqueue_id();
         let rules = wrong.rules.clone();
-        wrong.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules, Scope::All)));
+        wrong.write(Write::Operation(OperationRequest::from_parts(key, id, op, rules)));
     });
     let held = host.store_state().vector;
     let due =

@@ -31,7 +31,6 @@ use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::users::admin::Report;
-use gaggle_protocol::unknown_variant;
 
 /// The collections in which a remote account describes itself.
 pub(super) fn is_profile(collection: Collection) -> bool {
@@ -80,7 +79,8 @@ pub(crate) fn holds(
     let accounts = accounts.into_iter().filter(|user| is_stored(rows, *user, &activity_id::registration()));
     let posts = posts.iter().filter(|post| names::is_remote(rows, post.author));
     let all = accounts.map(|user| (user, hold_id(None))).chain(posts.map(|post| (post.author, hold_id(Some(post)))));
-    let marker = |user| Record::from_parts(Collection::FollowActivity, RecordKey::Account(user), Value::Off);
+    let marker =
+        |user| Record { collection: Collection::FollowActivity, key: RecordKey::Account(user), value: Value::Off };
     let missing = all.filter(|(user, id)| !is_stored(rows, *user, id));
     missing.map(|(user, id)| (user, id, Payload::Record(marker(user)))).collect()
 }
@@ -127,7 +127,6 @@ pub(crate) fn restore(commit: &mut Commit<'_, Payload>) {
                     && part_key(&payload).is_none_or(is_named)
             }
             Payload::Record(_) | Payload::Post(_) | Payload::Trim(_) | Payload::Revision(_) => false,
-            _ => unknown_variant(),
         };
         // With its original timestamp, the account's lock still precedes a new follow.
         if is_lacking

@@ -13,14 +13,14 @@
 mod tests;
 
 use super::is_at_gaggle;
+use crate::replica::keys;
 use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
-use crate::replica::{keys, meta};
 use crate::social::tables::calendar;
 use gaggle_base::id::{RequestId, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
-use gaggle_base::{capability, limits};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::is_of_gaggle;
@@ -93,9 +93,7 @@ impl<'a> Arrivals<'a> {
 
     /// Whether the activity is undone, and no further arrival can change that.
     pub(crate) fn is_undone_for_good(&self) -> bool {
-        !self.undos.is_empty()
-            && meta::version(self.rows) >= capability::INBOX_RECOVERY
-            && is_at_gaggle(self.rows, self.user)
+        !self.undos.is_empty() && is_at_gaggle(self.rows, self.user)
     }
 
     /// Whether the latest activity is undone. If none has arrived: whether one that arrives at `now` is.
@@ -109,7 +107,7 @@ impl<'a> Arrivals<'a> {
         let is_renewal = |(id, row): &Stored| {
             !first_ids.contains(id) && !is_marker(&row.subject) && row.entries.iter().any(|entry| entry.hlc > undo)
         };
-        if self.activities.iter().any(is_renewal) && meta::version(self.rows) >= capability::INBOX_RECOVERY {
+        if self.activities.iter().any(is_renewal) {
             return false;
         }
         let calendar = calendar::load(self.rows);

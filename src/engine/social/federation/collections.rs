@@ -4,8 +4,7 @@ use crate::replica::rows::Rows;
 use crate::social::dates;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::records;
-use gaggle_base::capability;
-use gaggle_base::error::{ErrorCode, Reason};
+use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::consent::Stamps;
 use gaggle_protocol::model::delivery::{DeferredPart, DeliveryRetry};
@@ -64,7 +63,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     // Its owner is locked, like every remote account, so follows are checked for approval.
     declare(Collection::ScreenedFollow, Account, Toggle, Owner(ANY), Local, WithOwner).admission(only_remote),
     declare(Collection::VerifiedLinks, Account, large::<Vec<VerifiedLink>>(), Operators, Local, WithKey),
-    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster, WithSite).admission(check_relay),
+    declare(Collection::Relay, Id, large::<Relay>(), Operators, Cluster, WithSite),
     declare(Collection::DeliveryRetry, Id, typed::<DeliveryRetry>(), Operators, Cluster, WithSite).flags(&[NoText]),
     declare(Collection::Deferred, Id, large::<DeferredPart>(), Operators, Cluster, WithSite).flags(&[ConfiguresHosts]),
     declare(Collection::Forwarded, Id, large::<ByteVec>(), Operators, Cluster, WithSite)
@@ -77,11 +76,6 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .topics(|_, _| Vec::new())
         .admission(check_fetcher),
 ];
-
-fn check_relay(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
-    let publishes = record.value.get::<Relay>().is_some_and(|relay| relay.publish_to.is_some());
-    if publishes && cx.version < capability::WIDER_REACH { Err(Reason::OldCluster.into()) } else { Ok(()) }
-}
 
 fn check_fetcher(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if records::owners(cx.rows, &[record.collection], &record.key).len() >= limits::POST_FETCHERS_MAX {

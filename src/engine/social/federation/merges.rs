@@ -38,13 +38,12 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, records};
 use crate::social::viewer::Viewer;
 use gaggle_base::id::{UserId, VersionVector};
-use gaggle_base::{capability, limits};
+use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::numbered::member_key;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of};
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::personal::ListMember;
 
 /// The prefix in Meta of the contested records that wait for the end of a snapshot.
@@ -66,9 +65,6 @@ pub(crate) fn after(commit: &mut Commit<'_, Payload>, held: &VersionVector, conf
     }
     written.extend(take_deferred(commit, WAITING));
     outbox::after_merge(commit, held, &written);
-    if commit.meta().version < capability::INBOX_RECOVERY {
-        return;
-    }
     let merge = Merge { rows: &commit.rows, held };
     for pair in BTreeSet::from_iter(written.iter().flat_map(|record| merge.contested_follows(record))) {
         let result = match names::is_remote(&commit.rows, pair.follower) {
@@ -182,13 +178,13 @@ fn end_if_blocked(commit: &mut Commit<'_, Payload>, Pair { follower, followee }:
     let view = View::of_all(&commit.rows);
     let key = RecordKey::Account(followee);
     let toggle = Toggle::Follow(followee);
-    let block = Record::from_parts(Collection::Block, RecordKey::Account(follower), Value::On);
+    let block = Record { collection: Collection::Block, key: RecordKey::Account(follower), value: Value::On };
     let follow = view.record(follower, Collection::Follow, &key).filter(|(_, last)| last.is_on());
     if follow.and_then(|(at, _)| view.first_write_after(followee, &block, at)).is_none() {
         return Ok(());
     }
     let undos = History::load(&commit.rows, follower, &toggle).undo_all();
-    write(commit, follower, Record::from_parts(Collection::Follow, key, Value::Off))?;
+    write(commit, follower, Record { collection: Collection::Follow, key, value: Value::Off })?;
     undos
         .into_iter()
         .try_for_each(|undo| outbox::queue(commit, &Outgoing::new(follower, undo, vec![followee], commit.wall)))
@@ -209,15 +205,17 @@ fn ask_again(commit: &mut Commit<'_, Payload>, held: &VersionVector, pair: Pair)
         return Ok(());
     }
     // A list keeps an account only during one follow.
-    let viewer = Viewer::new(before.unbounded(), follower, Scope::All);
+    let viewer = Viewer::new(before.unbounded(), follower);
     let lists =
         viewer.preferences.lists().into_iter().filter(|(list, _)| viewer.preferences.is_member(*list, followee));
     let member = Value::of(&ListMember { account: followee });
-    let members = Vec::from_iter(
-        lists.map(|(list, _)| Record::from_parts(Collection::ListMember, member_key(list, followee), member.clone())),
-    );
+    let members = Vec::from_iter(lists.map(|(list, _)| Record {
+        collection: Collection::ListMember,
+        key: member_key(list, followee),
+        value: member.clone(),
+    }));
     drop(viewer);
-    let follow = |value| Record::from_parts(Collection::Follow, RecordKey::Account(followee), value);
+    let follow = |value| Record { collection: Collection::Follow, key: RecordKey::Account(followee), value };
     write(commit, follower, follow(Value::Off))?;
     let id = key_of(write(commit, follower, follow(Value::On))?.as_str());
     members.into_iter().try_for_each(|member| write(commit, follower, member).map(drop))?;

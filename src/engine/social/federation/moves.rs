@@ -14,7 +14,6 @@ use gaggle_protocol::model::federation::Page;
 use gaggle_protocol::model::numbered::member_key;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::account::FollowState;
 use gaggle_protocol::model::users::personal::{ListMember, MuteOptions};
 
@@ -112,7 +111,7 @@ impl Move<'_> {
         }
         let mut ops = vec![self.set(Collection::Follow, Value::On)];
         ops.extend(self.copies(&[Collection::FollowOptions, Collection::NotifyOfPosts, Collection::FeaturedAccount]));
-        let viewer = Viewer::new(self.view, self.user, Scope::All);
+        let viewer = Viewer::new(self.view, self.user);
         let member = ListMember { account: self.new };
         let lists =
             viewer.preferences.lists().into_iter().filter(|(list, _)| viewer.preferences.is_member(*list, self.old));

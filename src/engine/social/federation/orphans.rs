@@ -19,13 +19,12 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, remote};
 use crate::social::viewer::Viewer;
 use gaggle_base::id::UserId;
-use gaggle_base::{build, capability, limits};
+use gaggle_base::limits;
 use gaggle_protocol::model::federation::RemoteDraft;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision};
 use gaggle_protocol::model::record::key_of;
 use gaggle_protocol::model::requests::credentials::derived_id;
-use gaggle_protocol::model::requests::query::Scope;
 
 /// Connects a post that a gateway has stored, now or earlier, to its parent and its replies.
 pub(crate) fn after_arrival(commit: &mut Commit<'_, Payload>, author: UserId, draft: &RemoteDraft) {
@@ -48,9 +47,6 @@ pub(crate) fn after_merge(commit: &mut Commit<'_, Payload>, conflicts: &mut Vec<
 }
 
 fn connect(commit: &mut Commit<'_, Payload>, id: &PostId, parent: Option<PostId>) {
-    if commit.meta().version < capability::INBOX_RECOVERY {
-        return;
-    }
     let Some((_, row)) = posts::find(&commit.rows, id) else { return };
     let Some(post) = PostRow::decode(&row) else { return };
     let rows = &commit.rows;
@@ -87,10 +83,10 @@ fn join(commit: &mut Commit<'_, Payload>, parent: &PostId, replies: Vec<PostId>)
         };
         let text = Some(reply.text);
         let syntax = reply.extension.syntax;
-        let change = build!(Change { text, syntax, parent: Some(parent.clone()), ..Change::default() });
+        let change = Change { text, syntax, parent: Some(parent.clone()), ..Change::default() };
         let author = id.author;
         let request = derived_id("parent", key_of(id.key()));
-        if let Err(error) = commit.create_own(author, request, Payload::Revision(Revision::from_parts(id, change))) {
+        if let Err(error) = commit.create_own(author, request, Payload::Revision(Revision { post: id, change })) {
             tracing::warn!(%error, "cannot join a remote reply to its parent");
         }
     }
@@ -102,6 +98,5 @@ fn stored(rows: &dyn Rows, post: &PostId) -> Option<Post> {
 
 /// As in admission, who may reply to a remote post is for its server to decide.
 fn may_reply(rows: &dyn Rows, author: UserId, parent: &PostId) -> bool {
-    names::is_remote(rows, parent.author)
-        || Viewer::new(View::of_all(rows), author, Scope::All).check_readable(parent).is_ok()
+    names::is_remote(rows, parent.author) || Viewer::new(View::of_all(rows), author).check_readable(parent).is_ok()
 }

@@ -19,8 +19,7 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records, remote};
 use crate::social::viewer::Admitted;
 use crate::social::viewer::{Filter, Reader, Viewer, consent};
-use gaggle_base::capability;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
@@ -33,15 +32,11 @@ use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::{RemoteEmoji, remote_id};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
 pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Result<QueryResponse, Refusal> {
     if user != operator_id() {
         return Err(Refusal::new(ErrorCode::NotOperator, "only processes of the cluster may read for federation"));
-    }
-    if meta::version(view.rows) < capability::FEDERATION {
-        return Err(Reason::OldCluster.into());
     }
     let base = remote::site_url(view.rows).unwrap_or_default();
     let max = limits::ANSWER_PEOPLE_MAX;
@@ -73,7 +68,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
             Value::of(&media(view, owner).into_iter().find(|url| key_of(url) == *key))
         }
         FederationQuery::Post(reader, post) => {
-            let viewer = Viewer::new(view, *reader, Scope::All);
+            let viewer = Viewer::new(view, *reader);
             let is_blocked = blocks::is_blocking(view.unbounded(), post.author, *reader);
             let found = view.post(post).and_then(|item| Reader::new(&viewer, Filter::Nothing).read(&item));
             let found = found.filter(|_| !reach::is_for_predecessor(view.rows, *reader, post));
@@ -100,7 +95,7 @@ pub(super) fn lookup(view: View<'_>, base: &str, uri: &str) -> Option<Object> {
 
 fn knows_post(view: View<'_>, reader: UserId, post: &PostId) -> bool {
     let stays_on_site = posts::find(view.rows, post).is_some() && remote::federated(view.rows, post).is_none();
-    !stays_on_site && Viewer::new(view, reader, Scope::All).may_know_stored_post(post)
+    !stays_on_site && Viewer::new(view, reader).may_know_stored_post(post)
 }
 
 fn uri(view: View<'_>, base: &str, object: &Object) -> Option<String> {
@@ -124,7 +119,7 @@ fn account(view: View<'_>, user: UserId) -> Option<AccountState> {
         None => view.value(user, Collection::Migration, &RecordKey::Own).get().unwrap_or_default(),
     };
     Some(AccountState {
-        version: Some(meta::version(rows)).filter(|version| *version >= capability::FULL_FEDERATION),
+        version: Some(meta::version(rows)),
         profile,
         registration: Registration(EntryId { origin: at.origin, seq: row.cause.entries.seq }, at.hlc),
         actor: remote::actor(rows, user),
@@ -170,8 +165,7 @@ fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
     });
     let by_server = SANCTIONS.into_iter().zip(&histories).filter_map(|(of, history)| history.by_server().map(|_| of));
     let suspended_at_origin = remote::profile(view.rows, user)?.suspended;
-    let block =
-        reach::DomainBlock::of(view.rows, user).filter(|_| meta::version(view.rows) >= capability::KNOWN_BLOCKS);
+    let block = reach::DomainBlock::of(view.rows, user);
     let unconfirmed = block.filter(|block| block.confirmed.is_none()).map(|block| block.at.hlc);
     Some(RemoteAccount {
         user,
@@ -181,7 +175,7 @@ fn remote_account(view: View<'_>, user: UserId) -> Option<RemoteAccount> {
         silence,
         suspended_at_origin,
         unconfirmed,
-        by_server: (meta::version(view.rows) >= capability::SANCTION_CAUSES).then(|| by_server.collect()),
+        by_server: Some(by_server.collect()),
     })
 }
 

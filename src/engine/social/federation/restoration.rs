@@ -32,5 +32,5 @@ pub(crate) fn remaining(view: View<'_>, user: UserId, actor: &RemoteActor) -> Ve
     let job = RecordKey::Id(Task::DeleteAccount(user).key());
     ended.extend((view.value(operator_id(), Job, &job) != Value::Off).then_some((operator_id(), Job, job)));
     ended.push((user, Suspend, own));
-    ended.into_iter().map(|(owner, collection, key)| (owner, Record::from_parts(collection, key, Value::Off))).collect()
+    ended.into_iter().map(|(owner, collection, key)| (owner, Record { collection, key, value: Value::Off })).collect()
 }

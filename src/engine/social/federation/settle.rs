@@ -35,7 +35,6 @@ use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::{self, Purpose};
@@ -135,10 +134,8 @@ fn correct(
             (follow.rejection(), Value::Off)
         }
     };
-    let record = Record::from_parts(last.record.collection, last.record.key, value);
-    if commit.meta().version >= capability::FULL_FEDERATION
-        && let Some((followee, former)) = reach::former_follower(&commit.rows, user, &record, commit.wall)
-    {
+    let record = Record { collection: last.record.collection, key: last.record.key, value };
+    if let Some((followee, former)) = reach::former_follower(&commit.rows, user, &record, commit.wall) {
         corrections::write(commit, followee, former)?;
     }
     commit.create_own(user, id, Payload::Record(record))
@@ -154,7 +151,7 @@ fn reject(
     let (RecordKey::Account(actor), Some(next)) = (key, commit.next_id()) else { return Ok(()) };
     let mut uris = records::history(&commit.rows, follower, Collection::FollowActivity, key).into_iter();
     if let Some((_, value)) = uris.find(|(_, uri)| uri.get::<String>().is_some_and(|uri| key_of(uri) == follow)) {
-        let record = Record::from_parts(Collection::FollowActivity, key.clone(), value);
+        let record = Record { collection: Collection::FollowActivity, key: key.clone(), value };
         commit.create_own(follower, Purpose::Activity.id(key_of(rows::encode(&next))), Payload::Record(record))?;
     }
     let outgoing = Outgoing::new(*actor, Activity::Reject, vec![follower], commit.wall);

@@ -14,7 +14,6 @@ use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::Markup;
 use gaggle_protocol::model::users::account::Profile;
 use gaggle_protocol::model::users::account::ProfileExtras;
-use gaggle_protocol::unknown_variant;
 
 /// The bytes that a shortened text keeps.
 const SHORT_BYTES: usize = 1_000;
@@ -148,7 +147,6 @@ impl HasTexts for QueryResponse {
             Self::WhoAmI { .. } | Self::Names { .. } | Self::Relationships(_) | Self::Totals { .. } => {}
             Self::Value(_) | Self::Trends(_) | Self::Activity(_) => {}
             Self::OnlyHidden { .. } | Self::ClusterRecords { .. } | Self::DatedTags(_) | Self::Records { .. } => {}
-            _ => unknown_variant(),
         }
     }
 }

@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 use crate::replica::entry;
 use crate::replica::rows::Table;
 use crate::replica::trim::RetentionLimits;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, new_post, reply, text};
 use crate::service::testing::federation::newest;
 use crate::service::testing::federation::{
@@ -19,8 +19,8 @@ use crate::service::testing::host::{Host, key, refused, user};
 use crate::social::counts;
 use crate::social::tables::remote;
 use gaggle_base::error::ErrorCode;
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
     Activity, FederationQuery, Outgoing, Received, RemoteDraft, ServerId, Toggle, account_uri,
@@ -85,7 +85,7 @@ fn a_local_account_cannot_write_what_other_servers_send() {
         assert_eq!(host.perform(key(ANN), action).unwrap_err().code, ErrorCode::NotOperator);
     }
     for op in [
-        Operation::Post(build!(NewPost { federated: federated.clone(), ..NewPost::new(text("forged")) })),
+        Operation::Post(NewPost { federated: federated.clone(), ..NewPost::new(text("forged")) }),
         Operation::set_own(Collection::RemoteActor, Value::of(&EVE.actor().actor)),
         Operation::set(Collection::RemoteHandle, RecordKey::Id(EVE.id()), Value::On),
         Operation::set_own(Collection::Federating, Value::Off),
@@ -93,11 +93,11 @@ fn a_local_account_cannot_write_what_other_servers_send() {
         assert!(host.try_run(ANN, op.clone()).is_err(), "{op:?}");
     }
     let post = host.publish(ANN, NewPost::new(text("mine")));
-    let change = build!(Change { text: Some(text("forged")), federated, ..Change::default() });
-    host.run(ANN, Operation::Revision(Revision::from_parts(post.clone(), change)));
+    let change = Change { text: Some(text("forged")), federated, ..Change::default() };
+    host.run(ANN, Operation::Revision(Revision { post: post.clone(), change }));
     assert_eq!((host.view(BOB, &post).unwrap().details.remote(), host.lookup(&EVE.url("1"))), (None, None));
     let query = Query::Federation(FederationQuery::Outbox(None));
-    assert_eq!(host.evaluate(user(ANN), Scope::All, query).unwrap_err().code, ErrorCode::NotOperator);
+    assert_eq!(host.evaluate(user(ANN), query).unwrap_err().code, ErrorCode::NotOperator);
     assert!(host.perform(FAY.key(), Action::Receive(Received::Actor(Box::new(EVE.actor())))).is_err());
 }
 
@@ -125,13 +125,13 @@ fn remote_accounts_and_posts_are_not_among_those_of_the_site() {
         host.run(follower, Operation::follow(followee));
     }
     host.receive(FAY, Received::Accept(user(ANN)));
-    let directory = Query::new_directory(DirectoryOrder::Active, 0, 1);
+    let directory = Query::Directory { order: DirectoryOrder::Active, offset: 0, limit: 1 };
     assert_eq!(names(host.response(BOB, directory)), ["ann"]);
     let QueryResponse::Suggestions(suggested) = host.response(BOB, Query::Suggestions(9)) else { panic!() };
     assert_eq!(Vec::from_iter(suggested.into_iter().map(|(_, profile)| profile.name)), ["cat"]);
-    let listed = host.response(BOB, Query::new_names(ListPart::Users, String::new()));
-    assert_eq!(listed, QueryResponse::new_names(["ann", "bob", "cat"].map(String::from).into(), None));
-    assert_eq!(host.response(BOB, Query::Totals), QueryResponse::new_totals(3, 1));
+    let listed = host.response(BOB, Query::Names { part: ListPart::Users, after: String::new() });
+    assert_eq!(listed, QueryResponse::Names { names: ["ann", "bob", "cat"].map(String::from).into(), next: None });
+    assert_eq!(host.response(BOB, Query::Totals), QueryResponse::Totals { accounts: 3, posts: 1 });
     let QueryResponse::Activity(weeks) = host.response(BOB, Query::Activity(host.wall)) else { panic!() };
     assert_eq!((weeks[0].posts, weeks[0].authors, weeks[0].registrations), (1, 1, 3));
     host.write(Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(1), rows_min: 1 }));
@@ -143,7 +143,10 @@ fn remote_accounts_and_posts_are_not_among_those_of_the_site() {
 fn a_search_finds_more_remote_accounts_than_the_site_has_users() {
     let mut host = site();
     (0..30).for_each(|number| host.meet(Remote(&format!("goose{number}"))));
-    assert_eq!(names(host.response(ANN, Query::new_search_accounts("goose".into(), String::new()))).len(), 30);
+    assert_eq!(
+        names(host.response(ANN, Query::SearchAccounts { text: "goose".into(), after: String::new() })).len(),
+        30
+    );
 }
 
 #[test]
@@ -155,7 +158,7 @@ fn an_export_has_nothing_of_other_servers_and_version_10_reads_it() {
     let mut cursor = Some(ExportCursor::default());
     let mut payloads = Vec::new();
     while let Some(from) = cursor {
-        let response = host.evaluate(operator_id(), Scope::All, Query::Export(from, Scope::All)).unwrap();
+        let response = host.evaluate(operator_id(), Query::Export(from, Scope::All)).unwrap();
         let QueryResponse::Exported { items, cursor: next, more, .. } = response else { panic!() };
         payloads.extend(items.into_iter().map(|item| item.payload));
         cursor = more.then_some(next);
@@ -164,7 +167,7 @@ fn an_export_has_nothing_of_other_servers_and_version_10_reads_it() {
         panic!("{payloads:?}")
     };
     assert_eq!((post.visibility(), &post.reply_to), (Visibility::Direct, &None));
-    assert!(post.extension.since() <= limits::VERSION_10);
+    assert!(post.extension.since() <= 10);
 }
 
 #[test]
@@ -183,9 +186,7 @@ fn a_hidden_post_is_as_unknown_as_one_that_the_host_lacks() {
     let mut host = newest(connected());
     let [public, private, local] =
         [(Visibility::Public, false), (Visibility::Private, false), (Visibility::Public, true)].map(
-            |(visibility, stays)| {
-                host.publish(ANN, build!(NewPost { local_only: Some(stays), ..new_post(visibility, "hi") }))
-            },
+            |(visibility, stays)| host.publish(ANN, NewPost { local_only: Some(stays), ..new_post(visibility, "hi") }),
         );
     let absent = PostId { author: user(ANN), request: "absent".parse().unwrap() };
     let known = |host: &Host, post: &PostId| {
@@ -211,8 +212,7 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
     });
     host.run(ANN, Operation::set_account(Collection::Block, FAY.handle(), Value::On));
     let options = Vec::from_iter((0..10).map(|digit| digit.to_string().repeat(limits::REMOTE_POLL_BYTES_MAX / 10 - 8)));
-    let poll =
-        (build!(Poll { options, multiple: true, ..Poll::default() }), Some(Wall(u64::MAX)), RemoteTally::default());
+    let poll = (Poll { options, multiple: true, ..Poll::default() }, Some(Wall(u64::MAX)), RemoteTally::default());
     for (visibility, path) in [(Visibility::Direct, "direct"), (Visibility::Public, "public")] {
         for version in 0..2 {
             let mut draft = EVE.note(path, "short");
@@ -230,8 +230,7 @@ fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
             draft.mentions.retain(|_| version > 0 || visibility == Visibility::Direct);
             let content = EVE.content(path, &"x".repeat(limits::REMOTE_PARTS_MAX * limits::REMOTE_PART_BYTES - 100));
             let post = host.store_with(EVE, draft, &content);
-            let response =
-                host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(EVE.id(), post)));
+            let response = host.evaluate(operator_id(), Query::Federation(FederationQuery::Post(EVE.id(), post)));
             let Ok(QueryResponse::Posts { posts, .. }) = response else { panic!("{response:?}") };
             assert!(posts[0].details.remote() == Some(&content), "a long post stays whole");
         }
@@ -298,8 +297,7 @@ fn a_remote_post_is_edited_at_the_date_that_its_server_states() {
         draft.post.updated = Some(Wall(updated));
         let content = RemoteContent { published: Some(published), ..EVE.content(path, "found late") };
         let post = host.store_with(EVE, draft, &content);
-        let response =
-            host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(EVE.id(), post)));
+        let response = host.evaluate(operator_id(), Query::Federation(FederationQuery::Post(EVE.id(), post)));
         let Ok(QueryResponse::Posts { posts, .. }) = response else { panic!("{response:?}") };
         let seconds = |micros: u64| micros / 1_000_000;
         assert_eq!(posts[0].edited_at().map(|at| seconds(at.0)), edited.map(seconds));
@@ -329,7 +327,7 @@ fn long_post() -> RemoteContent {
 #[ignore = "prints a new fixture"]
 fn print_fixture() {
     let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
-    host.write(Write::RaiseVersion(limits::VERSION_12));
+    host.write(Write::RaiseVersion(12));
     expire(&mut host);
     host.store(EVE, "new", |_| {});
     host.receive(EVE, Received::Undo(EVE.url("like"), None));

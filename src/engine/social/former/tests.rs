@@ -1,12 +1,11 @@
 //! The progress of a takeover, and the batches of its passes.
 
 use super::*;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::federation::{BASE, Remote, current, site, snapshot_parts};
 use crate::service::testing::host::Host;
 use crate::social::context::AdmissionRules;
 use gaggle_base::id::PublicKey;
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_protocol::model::federation::{FederationSite, SITE_KEY};
@@ -19,7 +18,7 @@ use gaggle_protocol::model::requests::takeover::{FormerBatch, replaceable_id};
 #[test]
 fn a_site_is_taken_over_only_once() {
     let mut host = site();
-    host.write(Write::RaiseVersion(limits::VERSION_17));
+    host.write(Write::RaiseVersion(17));
     host.rules = AdmissionRules::of_import();
     let first = Takeover {
         actor: FormerAccount::default(),
@@ -42,7 +41,7 @@ fn a_site_is_taken_over_only_once() {
 /// A host on which a pass with the id of nobody has registered Ann.
 fn in_pass() -> Host {
     let mut host = site();
-    host.write(Write::RaiseVersion(limits::VERSION_17));
+    host.write(Write::RaiseVersion(17));
     host.rules = AdmissionRules::of_import();
     let takeover = Takeover {
         actor: FormerAccount::default(),

@@ -10,7 +10,6 @@ use crate::social::tables::policy::{Declared, KeyType};
 use crate::social::tables::remote;
 use crate::social::tables::scan::Ids;
 use crate::social::viewer::{Follows, Interests, Viewer, mutes};
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -21,7 +20,6 @@ use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::requests::query::{Related, TimeRange};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::account::{FollowState, Profile, Relationship};
-use gaggle_protocol::unknown_variant;
 
 /// A [`Related`] with its names resolved and its access checked.
 enum Relation {
@@ -57,7 +55,6 @@ impl<'a> List<'a> {
             }
             Related::FamiliarFollowers(name) => Relation::Familiar(resolve(name)?),
             Related::FollowRequests => Relation::Requests,
-            _ => unknown_variant(),
         };
         Ok(Self { viewer, follows: Follows::new(view), interests: Interests::new(view, user), relation })
     }
@@ -206,11 +203,11 @@ pub(crate) fn read(
             .into_iter()
             .map(|user| names::shown_or_id(viewer.view.rows, user))
             .collect();
-        return Ok(QueryResponse::new_names(names, None));
+        return Ok(QueryResponse::Names { names, next: None });
     }
     let profiles = list.candidates(before).filter_map(|user| list.profile(user));
     let profiles = profiles.take(to_usize(limit).min(limits::ANSWER_PEOPLE_MAX)).collect();
-    Ok(QueryResponse::new_profiles(profiles, None))
+    Ok(QueryResponse::Profiles { profiles, next: None })
 }
 
 /// One page of profiles, the newest relation first. With `last` and no account in the range, the page continues after
@@ -274,7 +271,7 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
     let follows = Follows::new(viewer.view);
     let relationship = |user| {
         let is_on = |collection| view.is_on(viewer.user, collection, &RecordKey::Account(user));
-        build!(Relationship {
+        Relationship {
             user,
             outgoing: follows.state(viewer.user, user),
             incoming: follows.state(user, viewer.user),
@@ -283,7 +280,7 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
             blocked_by: viewer.is_blocked_by(user).then_some(true),
             suspended: moderation::is_suspended(view.rows, user).then_some(true),
             ..Relationship::default()
-        })
+        }
     };
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));
     QueryResponse::Relationships(users.map(relationship).collect())

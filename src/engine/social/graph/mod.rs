@@ -14,7 +14,6 @@ use crate::social::moderation;
 use crate::social::records::repeated_writes;
 use crate::social::tables::names;
 use crate::social::viewer::Follows;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_protocol::model::collection::Collection;
@@ -22,7 +21,6 @@ use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::requests::dated::Dated;
 use gaggle_protocol::model::users::account::FollowState;
-use gaggle_protocol::unknown_variant;
 
 /// Rejects a follow that would deliver no posts: one account blocks the other, or the followee is suspended.
 pub(crate) fn check_follow(cx: Context<'_>, followee: UserId) -> Result<(), Refusal> {
@@ -54,7 +52,7 @@ pub(crate) fn screening(cx: Context<'_>, follow: &Record, dated: Option<&Dated>)
     else {
         return None;
     };
-    if cx.version < capability::SCREENED_LOCAL_FOLLOWS || cx.is_remote() || cx.is_takeover() {
+    if cx.is_remote() || cx.is_takeover() {
         return None;
     }
 
@@ -67,8 +65,11 @@ pub(crate) fn screening(cx: Context<'_>, follow: &Record, dated: Option<&Dated>)
         None => moderation::is_silenced(cx.rows, cx.user) && !names::is_remote(cx.rows, followee),
     };
     let value = if is_screened { Value::On } else { Value::Off };
-    (is_screened != is_on(Collection::ScreenedFollow) && !is_on(Collection::Follow))
-        .then(|| Record::from_parts(Collection::ScreenedFollow, follow.key.clone(), value))
+    (is_screened != is_on(Collection::ScreenedFollow) && !is_on(Collection::Follow)).then(|| Record {
+        collection: Collection::ScreenedFollow,
+        key: follow.key.clone(),
+        value,
+    })
 }
 
 /// Rejects an approval unless that account has a pending follow request.
@@ -83,7 +84,6 @@ pub(crate) fn check_approval(cx: Context<'_>, follower: UserId, value: &Value) -
         FollowState::Following if may_answer_unknown_request(cx) => Ok(()),
         FollowState::Following => Err(Refusal::new(ErrorCode::AlreadyJoined, format!("{name} already follows you"))),
         FollowState::None => Err(Refusal::new(ErrorCode::NotJoined, format!("{name} has not requested to follow you"))),
-        _ => unknown_variant(),
     }
 }
 
@@ -95,7 +95,7 @@ fn may_answer_unknown_request(cx: Context<'_>) -> bool {
 /// The record that removes a follower of `followee`. It is an unfollow in the follower's name, so a removal, an unfollow
 /// and a new follow merge as writes of one record.
 pub(crate) fn removal(followee: UserId) -> Record {
-    Record::from_parts(Collection::Follow, RecordKey::Account(followee), Value::Off)
+    Record { collection: Collection::Follow, key: RecordKey::Account(followee), value: Value::Off }
 }
 
 /// The account whose follow of the caller must end with this write of a block, so that no unblock brings it back.

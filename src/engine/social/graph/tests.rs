@@ -1,19 +1,23 @@
 //! Follows, unfollows and blocks, also during a partition, and the lists of accounts that result.
 
-use crate::service::admission::{AdmissionRules, WriteOp};
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::query::{Answer, ListPart, Query, Question, Related};
-use crate::service::register::{Register, Source};
-use crate::service::set::{Setting, Value};
-use crate::service::tables::Tables;
+use crate::replica::memory_tables::Tables;
 use crate::service::testing::host::{Host, batch, entry, follow_payload, origin, refused, user};
-use crate::service::testing::v1::{answer, home, names, new_posts, three_users};
+use crate::service::testing::public_site::{answer, home, names, new_posts, three_users};
+use crate::service::{Write, WriteOutcome};
+use crate::social::context::AdmissionRules;
+use crate::social::context::Source;
+use crate::social::tables::schema::Entry;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PublicKey, Seq, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, micros};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{ListPart, Query, Related};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::account::Register;
 
 /// Apps treat "nothing to undo" as success, but a host that is cut off cannot know that there is nothing to undo.
 #[test]
@@ -24,7 +28,7 @@ fn an_unfollow_at_a_cut_off_host_ends_a_follow_that_the_host_lacked() {
     a.register(2, "bob");
     b.pull(&a);
     a.join(1, "bob");
-    assert_eq!(refused(b.try_ask(1, "i", WriteOp::leave("bob"))), ErrorCode::NotJoined);
+    assert_eq!(refused(b.try_ask(1, "i", Operation::unfollow("bob"))), ErrorCode::NotJoined);
     b.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
     b.leave(1, "bob");
     a.pull(&b);
@@ -33,7 +37,7 @@ fn an_unfollow_at_a_cut_off_host_ends_a_follow_that_the_host_lacked() {
         assert_eq!(names(&host.rows, &host.store_state().vector, 1, ListPart::Joined), [""; 0]);
     }
     b.rules.is_cut_off = false;
-    assert_eq!(refused(b.try_ask(1, "i", WriteOp::leave("bob"))), ErrorCode::NotJoined);
+    assert_eq!(refused(b.try_ask(1, "i", Operation::unfollow("bob"))), ErrorCode::NotJoined);
 }
 
 /// The date of a toggle matters: it decides from when a timeline has an account's posts, and where a boost appears.
@@ -45,7 +49,7 @@ fn a_repeated_follow_at_a_cut_off_host_keeps_its_date() {
     host.join(1, "bob");
     host.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
     host.wall.0 += micros(DAY);
-    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::AlreadyJoined);
+    assert_eq!(refused(host.try_ask(1, "i", Operation::follow("bob"))), ErrorCode::AlreadyJoined);
 }
 
 #[test]
@@ -64,12 +68,12 @@ fn the_number_of_current_follows_is_limited() {
     let joins: Vec<Entry> = (1..limits::FOLLOWS_MAX as u64 + repeated - 1).map(join).collect();
     assert_eq!(host.write(Write::Batch(batch("b", 1, &joins))), WriteOutcome::Done);
     host.join(1, "bob");
-    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("carl"))), ErrorCode::BadRequest);
+    assert_eq!(refused(host.try_ask(1, "i", Operation::follow("carl"))), ErrorCode::BadRequest);
     // Only current follows count.
     host.leave(1, "bob");
     host.join(1, "carl");
-    assert_eq!(refused(host.try_ask(1, "i", WriteOp::join("bob"))), ErrorCode::BadRequest);
-    host.ask(1, WriteOp::set_person(Setting::Mute, "bob", Value::On));
+    assert_eq!(refused(host.try_ask(1, "i", Operation::follow("bob"))), ErrorCode::BadRequest);
+    host.ask(1, Operation::set_account(Collection::Mute, "bob", Value::On));
 }
 
 #[test]
@@ -90,11 +94,11 @@ fn lists_respect_the_high_watermark() {
     assert_eq!(names(&host.rows, &some, 3, ListPart::JoinedBy), ["bob"]);
     let few = [(host.origin, Seq(1))].into_iter().collect();
     assert_eq!(names(&host.rows, &few, 1, ListPart::Users), ["bob"]);
-    let who_am_i = Query { user: user(2), question: Question::WhoAmI };
+    let who_am_i = (user(2), Query::WhoAmI);
     assert_eq!(answer(&host.rows, &few, &who_am_i).unwrap_err().code, ErrorCode::NotRegistered);
     assert!(answer(&host.rows, &all, &who_am_i).is_ok());
-    let after = Query { user: user(1), question: Question::List { part: ListPart::Users, after: "ann".into() } };
-    let page = Answer::Names { names: vec!["bob".into(), "carl".into()], next: None };
+    let after = (user(1), Query::Names { part: ListPart::Users, after: "ann".into() });
+    let page = QueryResponse::Names { names: vec!["bob".into(), "carl".into()], next: None };
     assert_eq!(answer(&host.rows, &all, &after), Ok(page));
 }
 
@@ -114,8 +118,8 @@ fn long_lists_are_paged_without_loss() {
     let mut found = Vec::new();
     let mut after = Some(String::new());
     while let Some(from) = after {
-        let query = Query { user: user(1), question: Question::List { part: ListPart::Users, after: from } };
-        let Answer::Names { names, next } = answer(&rows, &shown, &query).unwrap() else { panic!("not names") };
+        let query = (user(1), Query::Names { part: ListPart::Users, after: from });
+        let QueryResponse::Names { names, next } = answer(&rows, &shown, &query).unwrap() else { panic!("not names") };
         found.extend(names);
         after = next;
     }
@@ -153,7 +157,7 @@ fn a_block_repeated_at_a_cut_off_host_overrides_an_earlier_unblock() {
     let mut b = Host::new("b", 2_000);
     a.register(1, "ann");
     a.register(2, "bob");
-    let block = |value| WriteOp::set_person(Setting::Block, "bob", value);
+    let block = |value| Operation::set_account(Collection::Block, "bob", value);
     a.ask(1, block(Value::On));
     b.pull(&a);
     a.ask(1, block(Value::Off));
@@ -175,39 +179,45 @@ fn a_follow_on_both_sides_of_a_partition_counts_from_the_earlier_one() {
     b.join(1, "bob");
     let from = b.store_state().vector;
     b.pull(&a);
-    assert_eq!(b.texts(1, crate::service::query::PostList::Home), ["between"]);
-    let (mut steps, _) = crate::service::feed::advance(&b.rows, &from, &b.store_state().vector, &[home(1, 1)]);
-    assert_eq!(new_posts(steps.remove(0).items.unwrap())[0].text, "between", "the stream delivers it late");
+    assert_eq!(b.texts(1, gaggle_protocol::model::requests::query::Timeline::Home), ["between"]);
+    let (mut steps, _) =
+        crate::social::timelines::streams::advance_streams(&b.rows, &from, &b.store_state().vector, &[home(1, 1)]);
+    assert_eq!(new_posts(steps.remove(0).events.unwrap())[0].text, "between", "the stream delivers it late");
 }
 
 #[test]
 fn a_blocked_account_is_neither_listed_nor_counted_as_a_follower() {
     let mut host = three_users();
-    host.ask(1, WriteOp::join("carl"));
-    host.ask(2, WriteOp::join("carl"));
+    host.ask(1, Operation::follow("carl"));
+    host.ask(2, Operation::follow("carl"));
     // Carl does not follow Ann, so the unfollow that goes with a block would be rejected.
-    let [block, _] = WriteOp::block("ann");
+    let [block, _] = Operation::block("ann");
     host.ask(3, block);
-    let ask = |question| host.read(&Query { user: user(3), question }).unwrap();
-    let Answer::Names { names, .. } = ask(Question::List { part: ListPart::JoinedBy, after: String::new() }) else {
+    let ask = |question| host.read(&(user(3), question)).unwrap();
+    let QueryResponse::Names { names, .. } = ask(Query::Names { part: ListPart::JoinedBy, after: String::new() })
+    else {
         panic!("no names")
     };
     assert_eq!(names, ["bob"]);
     assert_eq!([1, 2].map(|key| host.names(key, ListPart::Joined).join(" ")), ["bob", "carl"]);
-    let followers = Related::To("carl".into(), Setting::Join);
+    let followers = Related::To("carl".into(), Collection::Follow);
     for (question, expected) in [
-        (Question::Profiles(vec!["carl".into()]), ("carl", 1)),
-        (Question::Related { people: followers, before: None, limit: 9 }, ("bob", 1)),
+        (Query::Profiles(vec!["carl".into()]), ("carl", 1)),
+        (Query::Related { accounts: followers, before: None, limit: 9 }, ("bob", 1)),
     ] {
-        let Answer::People { people, .. } = ask(question) else { panic!("no people") };
-        let found: Vec<_> = people.iter().map(|it| (&*it.name, it.joined_by)).collect();
+        let QueryResponse::Profiles { profiles: people, .. } = ask(question) else { panic!("no people") };
+        let found: Vec<_> = people.iter().map(|it| (&*it.name, it.followers)).collect();
         assert_eq!(found, [expected]);
     }
     // Ann's list and her count of follows must agree, or the difference would reveal the block.
-    let joined = Related::Of(Some("ann".into()), Setting::Join);
-    let Answer::People { people, .. } = ask(Question::Related { people: joined, before: None, limit: 9 }) else {
+    let joined = Related::Of(Some("ann".into()), Collection::Follow);
+    let QueryResponse::Profiles { profiles: people, .. } =
+        ask(Query::Related { accounts: joined, before: None, limit: 9 })
+    else {
         panic!("no people")
     };
-    let Answer::People { people: ann, .. } = ask(Question::Profile(Some("ann".into()))) else { panic!("no people") };
-    assert_eq!((people.iter().any(|it| it.name == "carl"), ann[0].joined as usize), (false, people.len()));
+    let QueryResponse::Profiles { profiles: ann, .. } = ask(Query::Profile(Some("ann".into()))) else {
+        panic!("no people")
+    };
+    assert_eq!((people.iter().any(|it| it.name == "carl"), ann[0].following as usize), (false, people.len()));
 }

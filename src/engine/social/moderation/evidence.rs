@@ -38,7 +38,8 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
     let record = |post| {
         let evidence = copy(cx, report, post)?;
         let forms = with_parts(cx.rows, &evidence).into_iter().chain([evidence]);
-        let record = |evidence| Record::from_parts(Collection::Evidence, key(report, post), Value::of(&evidence));
+        let record =
+            |evidence| Record { collection: Collection::Evidence, key: key(report, post), value: Value::of(&evidence) };
         forms.map(record).find(is_storable)
     };
     posts.iter().filter_map(record).collect()

@@ -33,7 +33,6 @@ use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
-use gaggle_base::build;
 use gaggle_base::id::{EntryId, RequestId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -99,7 +98,7 @@ impl<'a> Notices<'a> {
             return Some(one);
         }
         let date = Some(dates::of(self.viewer.view.rows, one.timestamp.hlc));
-        (!self.is_dismissed(position)).then_some(build!(Notification { timestamp: position, date, ..one }))
+        (!self.is_dismissed(position)).then_some(Notification { timestamp: position, date, ..one })
     }
 
     fn is_dismissed(&self, position: Timestamp) -> bool {
@@ -156,13 +155,13 @@ impl<'a> Inbox<'a> {
     /// What a gateway must know before it shows the inbox.
     pub(crate) fn state(&self, stable: Hlc) -> InboxState {
         let cleared = self.viewer.view.text(self.viewer.user, Collection::NotificationsCleared);
-        build!(InboxState {
+        InboxState {
             newest: self.newest(),
             needs_checkpoint: self.needs_checkpoint(stable),
             stable,
             cleared: cleared.parse().map_or(Hlc::ZERO, Hlc),
             ..InboxState::default()
-        })
+        }
     }
 
     /// Whether showing the inbox needs a checkpoint: it has late items, or items may still arrive below its newest. A
@@ -241,7 +240,7 @@ impl<'a> Inbox<'a> {
 /// The record that makes a move, with its request id.
 fn notice((position, collection, key): Move) -> (RequestId, Record) {
     let id = derived_id("late", key_of(rows::encode(&(position, key.subject(collection)))));
-    (id, Record::from_parts(collection, key, Value::On))
+    (id, Record { collection, key, value: Value::On })
 }
 
 /// The first notice of the notification with this timestamp.

@@ -18,7 +18,6 @@ use crate::social::tables::lists::Merged;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::event::{Event, Toggle};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer, reach};
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -26,7 +25,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::model::requests::query::{ReadOnes, Scope};
+use gaggle_protocol::model::requests::query::ReadOnes;
 use gaggle_protocol::model::requests::response::{Notification, NotificationKind, PostView, QueryResponse};
 use gaggle_protocol::model::users::personal::Verdict;
 
@@ -157,10 +156,8 @@ fn for_edit(viewer: &Viewer<'_>, timestamp: Timestamp, post: Rendered) -> Option
     let post = viewer.with_marks(viewer.reveal(post)?);
     let is_first = posts::notifying_edit(viewer.view.rows, &post.post_id(), viewer.user) == Some(timestamp);
     (is_first && viewer.is_mentioned_in(&post)).then(|| {
-        build!(Notification {
-            post: Some(post),
-            ..Notification::from_parts(NotificationKind::Mention, post.author.clone(), timestamp)
-        })
+        let by = post.author.clone();
+        Notification { post: Some(post), ..Notification::from_parts(NotificationKind::Mention, by, timestamp) }
     })
 }
 
@@ -197,18 +194,17 @@ fn for_item(
             (Collection::Follow, _) if !Follows::new(view).is_pending(item.user, viewer.user) => {
                 NotificationKind::Follow
             }
-            // Version 1 has no such kind.
-            (Collection::Follow, _) if viewer.scope == Scope::All => NotificationKind::FollowRequest,
+            (Collection::Follow, _) => NotificationKind::FollowRequest,
             (Collection::Like, Some(_)) => NotificationKind::Like,
             (Collection::Boost, Some(post)) if post.details.user == viewer.user => NotificationKind::Boost,
-            (Collection::PollEnd, Some(_)) if viewer.scope == Scope::All => NotificationKind::Poll,
+            (Collection::PollEnd, Some(_)) => NotificationKind::Poll,
             (Collection::EditNotification, Some(post))
-                if viewer.scope == Scope::All && !Interests::new(view, viewer.user).silences(post.details.user) =>
+                if !Interests::new(view, viewer.user).silences(post.details.user) =>
             {
                 NotificationKind::Update
             }
-            (Collection::Warning, _) if viewer.scope == Scope::All => return for_warning(viewer, item, &record.value),
-            (Collection::SiteNotice, _) if viewer.scope == Scope::All => {
+            (Collection::Warning, _) => return for_warning(viewer, item, &record.value),
+            (Collection::SiteNotice, _) => {
                 return site::notification(viewer, record, item.timestamp);
             }
             (_, _) => return None,
@@ -218,14 +214,14 @@ fn for_item(
         .as_ref()
         .filter(|_| matches!(kind, NotificationKind::Poll | NotificationKind::Update))
         .map_or(by, |post| post.author.clone());
-    Some(build!(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) }))
+    Some(Notification { post, ..Notification::from_parts(kind, by, item.timestamp) })
 }
 
 /// The notification for a warning. As in Mastodon it comes from the warned account, because apps need one.
 fn for_warning(viewer: &Viewer<'_>, item: &Item, value: &Value) -> Option<Notification> {
     let warning = Some(Box::new(value.get()?));
     let by = names::shown_or_id(viewer.view.rows, viewer.user);
-    Some(build!(Notification { warning, ..Notification::from_parts(NotificationKind::Warning, by, item.timestamp) }))
+    Some(Notification { warning, ..Notification::from_parts(NotificationKind::Warning, by, item.timestamp) })
 }
 
 /// Whether a post in the viewer's inbox is there as a mention. A quote stays there after it is revoked.

@@ -13,7 +13,6 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records};
 use crate::social::viewer::Viewer;
 use gaggle_base::id::UserId;
-use gaggle_base::{build, capability};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
@@ -39,7 +38,7 @@ pub(crate) fn readers(view: View<'_>, inbox: UserId) -> Vec<UserId> {
 
 /// The notice that tells the staff of a report or a sign-up.
 pub(crate) fn caused_by(cx: Context<'_>, entry: &Entry) -> Option<Record> {
-    let is_wanted = || cx.version >= capability::SITE_NOTICES && cx.view().has_written(operator_id(), Collection::Role);
+    let is_wanted = || cx.view().has_written(operator_id(), Collection::Role);
     let (key, subject) = if let Payload::Register(register) = &entry.payload {
         (!is_remote_key(&register.key) && is_wanted()).then(|| sign_up(cx, entry, entry.user))??
     } else if let Payload::Record(Record { collection, key: RecordKey::Id(key), value: Value::Typed(_), .. }) =
@@ -114,8 +113,5 @@ pub(super) fn notification(viewer: &Viewer<'_>, record: &Record, at: Timestamp) 
         }
         Subject::Warning { .. } | Subject::Severed { .. } => names::shown_or_id(view.rows, user),
     };
-    Some(build!(Notification {
-        notice: Some(Box::new(notice)),
-        ..Notification::from_parts(NotificationKind::Site, by, at)
-    }))
+    Some(Notification { notice: Some(Box::new(notice)), ..Notification::from_parts(NotificationKind::Site, by, at) })
 }

@@ -6,7 +6,6 @@ pub(crate) mod domain_blocks;
 pub(crate) mod filters;
 pub(crate) mod lists;
 
-use crate::replica::meta;
 use crate::replica::requests::RequestRow;
 use crate::social::accounts::directory;
 use crate::social::auth::{devices, issuers};
@@ -14,8 +13,6 @@ use crate::social::posts::deleted;
 use crate::social::tables::names;
 use crate::social::viewer::{Viewer, mutes};
 use crate::social::{accounts, dates, notifications};
-use gaggle_base::capability;
-use gaggle_base::error::Reason;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -27,7 +24,6 @@ use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::text::TextLimit;
 use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
-use gaggle_protocol::unknown_variant;
 
 /// Evaluates a query, given the host's stable timestamp and the site's settings.
 pub(crate) fn read(
@@ -38,19 +34,12 @@ pub(crate) fn read(
 ) -> Result<QueryResponse, Refusal> {
     let view = viewer.view;
     let preferences = &viewer.preferences;
-    // A revocation is known at any version.
-    let needs_version_13 = query.is_for_apps() && !matches!(query, PersonalQuery::IsRevoked(_));
-    if needs_version_13 && meta::version(view.rows) < capability::ACTS {
-        return Err(Reason::OldCluster.into());
-    }
     Ok(QueryResponse::Value(match query {
         PersonalQuery::ListMembers(list) => {
             let members = preferences.members(*list).into_iter();
             Value::of(&members.map(|user| names::shown_or_id(view.rows, user)).collect::<Vec<_>>())
         }
-        PersonalQuery::PostLimit => {
-            Value::of(&TextLimit::of_site(settings.post_chars).at_version(meta::version(view.rows)))
-        }
+        PersonalQuery::PostLimit => Value::of(&TextLimit::of_site(settings.post_chars)),
         PersonalQuery::FollowedMatches(text) => return Ok(directory::search_followed(viewer, text)),
         PersonalQuery::ListsWith(account) => {
             let lists = preferences.lists().into_iter().map(|(id, _)| id);
@@ -84,7 +73,6 @@ pub(crate) fn read(
         }
         PersonalQuery::IsRevoked(device) => Value::of(&devices::is_revoked(view.rows, *device)),
         PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
-        _ => unknown_variant(),
     }))
 }
 

@@ -14,7 +14,6 @@ use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, posts};
 use crate::social::viewer::{Renderer, Viewer};
-use gaggle_base::build;
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
@@ -42,10 +41,7 @@ pub(crate) fn by_request(viewer: &Viewer<'_>, request: &RequestId) -> Option<Pos
         text: String::new(),
         reply_to: posts::parent_of_deleted(view.rows, &id),
         presentation: None,
-        extension: build!(PostExtension {
-            restriction: Post::restriction_in(&row.subject),
-            ..PostExtension::default()
-        }),
+        extension: PostExtension { restriction: Post::restriction_in(&row.subject), ..PostExtension::default() },
     };
     if let Some((Post { text, presentation, extension, .. }, edited)) = last_version(view, &id, first, deleted) {
         evidence = Evidence { text: text.into(), presentation, extension, edited: edited.map(|at| at.hlc), ..evidence };

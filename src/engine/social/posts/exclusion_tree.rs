@@ -29,7 +29,6 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::{exclusions, posts};
-use gaggle_base::capability;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
@@ -38,7 +37,6 @@ use gaggle_protocol::model::posts::exclusion::{self, Exclusion, ExclusionKind, E
 use gaggle_protocol::model::posts::post::{Restriction, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::tagged;
-use gaggle_protocol::unknown_variant;
 
 /// The nodes of a tree with their hashes, each after its children.
 pub(crate) type Nodes = Vec<(UserId, ExclusionNode)>;
@@ -52,13 +50,11 @@ pub(crate) fn attach(cx: Context<'_>, payload: &mut Payload) -> Vec<(RequestId, 
         is_needed.then(|| build(cx.user, current(cx, restriction), 0, &mut nodes))?
     };
     match payload {
-        _ if cx.version < capability::EXCLUSIONS => {}
         Payload::Post(post) => post.extension.restriction.iter_mut().for_each(|one| one.exclusions = root(one)),
         Payload::Revision(Revision { post, change, .. }) if !change.is_delete() => {
             change.exclusions = posts::restriction(cx.rows, post).as_ref().and_then(root);
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) | Payload::Revision(_) => {}
-        _ => unknown_variant(),
     }
     nodes.retain(|(hash, _)| cx.view().record(operator_id(), Collection::Exclusions, &RecordKey::Id(*hash)).is_none());
     nodes.iter().map(|(hash, node)| to_record(*hash, node)).collect()
@@ -70,7 +66,7 @@ pub(crate) fn to_record(hash: UserId, node: &ExclusionNode) -> (RequestId, Recor
     let value = Value::Typed(tagged::encode(node));
     (
         uuid::Builder::from_random_bytes(hash.0).into_uuid().into(),
-        Record::from_parts(Collection::Exclusions, key, value),
+        Record { collection: Collection::Exclusions, key, value },
     )
 }
 

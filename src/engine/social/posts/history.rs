@@ -3,7 +3,6 @@
 use crate::social::tables::{posts, remote};
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Filter, Reader, Viewer};
-use gaggle_base::build;
 use gaggle_base::error::Refusal;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::poll::{Poll, PollView};
@@ -38,8 +37,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
         let federated = post.extension.federated.map(|one| remote::view(view.rows, &current.post_id(), &one));
         version.details.federated = federated.map(Box::new);
         if post.extension.poll.as_deref() != current.details.poll.as_ref().map(|view| &view.poll) {
-            let earlier = |poll: Box<Poll>| {
-                build!(PollView { ends: poll.end(current.details.created), poll: *poll, ..PollView::default() })
+            let earlier = |poll: Box<Poll>| PollView {
+                ends: poll.end(current.details.created),
+                poll: *poll,
+                ..PollView::default()
             };
             version.details.poll = post.extension.poll.map(earlier).map(Box::new);
         }

@@ -13,13 +13,9 @@ use crate::social::context::{Context, bad_request};
 use crate::social::posts::polls;
 use crate::social::posts::quotes;
 use crate::social::posts::uploads;
-use crate::social::tables::item::Item;
-use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::posts::{self, PostRow};
-use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records};
 use crate::social::viewer::{Viewer, consent, unknown_post};
-use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
@@ -28,14 +24,12 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::media::attachment::{Attachment, are_mixed};
-use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::app::PostApp;
 use gaggle_protocol::model::posts::post::{
     Audience, Extent, NewPost, Post, PostExtension, PostId, Restriction, Visibility,
 };
 use gaggle_protocol::model::posts::quote::QuotePolicy;
 use gaggle_protocol::model::record::RecordKey;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::{self, Format, Syntax, Written};
 
 /// Every quote policy that a post can store.
@@ -50,7 +44,6 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
     let parent = request.reply_to.as_ref().filter(is_checked);
     parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
     parent.map_or(Ok(()), |parent| check_consent(cx, parent, Interaction::Reply, "reply to"))?;
-    check_old_client(cx)?;
     if request.former.is_some() && !cx.is_import() {
         return Err(bad_request("only a takeover gives a post a former id"));
     }
@@ -125,8 +118,7 @@ pub(super) fn check_attachments(
 
 /// Rejects a number of attachments that is above both the site's limit and the number that the post had.
 pub(crate) fn check_attachment_count(cx: Context<'_>, count: usize, before: usize) -> Result<(), Refusal> {
-    let default = limits::POST_ATTACHMENTS_MAX;
-    let max = cx.widened(default, cx.site.settings.attachments.unwrap_or(default));
+    let max = cx.site.settings.attachments.unwrap_or(limits::POST_ATTACHMENTS_MAX);
     if count > max.max(before) {
         Err(bad_request(format!("a post can have at most {max} attachments")))
     } else {
@@ -160,29 +152,6 @@ pub(crate) fn check_embeds(cx: Context<'_>, request: &NewPost, visibility: Visib
     // The post that an imported one quotes may be gone, or have another policy by now.
     let quoted = request.quote.as_ref().filter(|_| !cx.is_import());
     quoted.map_or(Ok(()), |quoted| quotes::check(cx, quoted, visibility))
-}
-
-/// Rejects a post of a version 1 client, which is always public, if the account's posts are restricted by default.
-fn check_old_client(cx: Context<'_>) -> Result<(), Refusal> {
-    let is_restricted = || profile::default_visibility(cx.view(), cx.user).is_some_and(Visibility::is_restricted);
-    if cx.scope == Scope::Unrestricted && !cx.is_import() && is_restricted() {
-        return Err(bad_request(
-            "your posts are private by default, and this client can only post in public: upgrade it",
-        ));
-    }
-    Ok(())
-}
-
-/// Rejects the deletion of an account by a version 1 client, if that has left restricted posts behind.
-pub(crate) fn check_nothing_left(cx: Context<'_>) -> Result<(), Refusal> {
-    let is_restricted = |item: Item| item.kind == Kind::Post && !item.subject.is_empty();
-    let has_restricted = || Merged::new(cx.view(), &[Source::all(Topic::By(cx.user))], None).any(is_restricted);
-    if cx.scope == Scope::Unrestricted && !cx.is_import() && has_restricted() {
-        return Err(bad_request(
-            "this client cannot delete your private posts: upgrade it, and delete the account again",
-        ));
-    }
-    Ok(())
 }
 
 /// The accounts that must be able to read a restricted reply that names no visibility.
@@ -237,8 +206,8 @@ fn stored(request: &NewPost, visibility: Visibility) -> Post {
     let quote_policy = request.quote_policy;
     let former = request.former;
     let extension =
-        build!(PostExtension { attachments, poll, quote, quote_policy, markup, former, ..PostExtension::default() });
-    build!(Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) })
+        PostExtension { attachments, poll, quote, quote_policy, markup, former, ..PostExtension::default() };
+    Post { reply_to, presentation: request.presentation_for(visibility), ..Post::from_parts(text, extension) }
 }
 
 /// What an earlier entry with this subject may hold, if it was this request. Defaults and names may have changed since.
@@ -332,21 +301,13 @@ pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
     let keeps_hyphens = post.extension.restriction.is_some()
         || names.iter().copied().filter(is_hyphenated).any(|name| is_account(&name));
     let syntax = if keeps_hyphens { Syntax::SecondWithHyphens } else { Syntax::Second };
-    let differs = || {
-        cx.version >= capability::TEXT_SYNTAX
-            && text.with_syntax(syntax).parts() != text.with_syntax(Syntax::First).parts()
-    };
+    let differs = || text.with_syntax(syntax).parts() != text.with_syntax(Syntax::First).parts();
     (post.is_long() || differs()).then_some(syntax)
 }
 
 /// Rejects a text that is too long, or has more mentions and hashtags than are indexed: the last ones would have no effect.
 pub(super) fn check_text(cx: Context<'_>, post: &Post, limit: text::TextLimit) -> Result<(), Refusal> {
     limit.check(post.source().as_str(), post.warning()).map_err(|error| bad_request(error.to_string()))?;
-    if cx.version < capability::LONG_TEXTS && !cx.is_import() && post.is_large() {
-        return Err(bad_request(
-            "the text and the descriptions of the attachments are too long together until all hosts are upgraded: shorten one of them",
-        ));
-    }
     let max = limits::POST_TOPICS_MAX;
     if !cx.is_import() && !cx.is_remote() && posts::named(post).nth(max).is_some() {
         return Err(bad_request(format!("it has more than {max} mentions and hashtags: write several posts")));
@@ -361,7 +322,7 @@ pub(crate) fn check_exists(rows: &dyn Rows, post: &PostId) -> Result<(), Refusal
 
 /// Rejects a reply to, or a toggle on, a post that the caller may not read.
 fn check_target(cx: Context<'_>, post: &PostId) -> Result<(), Refusal> {
-    Viewer::new(cx.view(), cx.user, cx.scope).check_known(post)?;
+    Viewer::new(cx.view(), cx.user).check_known(post)?;
     if blocks::is_blocking(cx.view(), post.author, cx.user) {
         return Err(Refusal::new(ErrorCode::Blocked, "the author of this post has blocked you"));
     }
@@ -419,8 +380,7 @@ pub(crate) fn check_toggle(cx: Context<'_>, collection: Collection, post: &PostI
             Err(bad_request("only its author can boost a followers-only post"))
         }
         (Collection::Pin, Some(Visibility::Direct)) => Err(bad_request("a direct message cannot be pinned")),
-        // The first release had no limit.
-        (Collection::Pin, _) if cx.scope == Scope::All && !is_pinned() && pinned_count(cx) >= limits::PINNED_MAX => {
+        (Collection::Pin, _) if !is_pinned() && pinned_count(cx) >= limits::PINNED_MAX => {
             Err(bad_request(format!("you can pin up to {} posts: unpin one first", limits::PINNED_MAX)))
         }
         (_, _) => Ok(()),

@@ -17,16 +17,13 @@ use crate::social::posts::uploads;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, posts, remote};
 use crate::social::viewer::unknown_post;
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{Change, Post, PostId, Revision, Visibility};
-use gaggle_protocol::model::requests::query::Scope;
-use gaggle_protocol::model::text::{Markup, start_of_long};
+use gaggle_protocol::model::text::Markup;
 
 /// The held entry that has already done what a revision asks for.
 pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revision) -> Option<Carrier> {
@@ -41,7 +38,7 @@ pub(crate) fn done_before(cx: Context<'_>, Revision { post, change, .. }: &Revis
     row.revisions.iter().find(is_done).map(|known| known.entry.clone()).or_else(|| {
         // An edit that only lets a post leave the site is a change too.
         let starts_federating = is_shared && remote::federated(cx.rows, post).is_none();
-        unchanged_since(cx, row, &build!(Change { is_markdown, ..change.clone() })).filter(|_| !starts_federating)
+        unchanged_since(cx, row, &Change { is_markdown, ..change.clone() }).filter(|_| !starts_federating)
     })
 }
 
@@ -66,7 +63,7 @@ fn unchanged_since(cx: Context<'_>, row: RequestRow<Payload>, change: &Change) -
     let row = row.with_payload(cx.rows, cx.user);
     let Payload::Post(now) = row.effect()? else { return None };
     let last = row.revisions.last().map(|known| &known.entry).or(row.entries.first())?;
-    let change = build!(Change { syntax: now.extension.syntax, ..rendered(cx, change, &now) });
+    let change = Change { syntax: now.extension.syntax, ..rendered(cx, change, &now) };
     (now.clone().revised(&change) == now && cx.held.holds(last.id())).then(|| last.clone())
 }
 
@@ -99,20 +96,15 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
     }
     // The delete of a remote post may overtake it.
     if cx.is_remote() && change.is_delete() && posts::find(cx.rows, post).is_none() {
-        return Ok(Revision::from_parts(post.clone(), Change::default()));
+        return Ok(Revision { post: post.clone(), change: Change::default() });
     }
     publish::check_exists(cx.rows, post)?;
     let requested = change.federated.as_deref();
     let row = posts::request(cx.rows, post).ok_or_else(|| unknown_post(post))?.with_payload(cx.rows, *author);
     let Some(Payload::Post(before)) = row.effect() else { return Err(unknown_post(post)) };
-    let sees_only_start = change.sees_only_start.is_some() || cx.scope == Scope::Unrestricted;
-    if sees_only_start && !change.is_delete() && !cx.is_import() && start_of_long(before.text.as_str(), "").is_some() {
-        return Err(bad_request("this client gets only the start of a long post, and would cut it: upgrade it"));
-    }
     let mut change = rendered(cx, change, &before);
-    let is_upgraded = cx.version >= capability::TEXT_SYNTAX;
     if change.is_delete() {
-        change.parent = before.reply_to.filter(|_| is_upgraded);
+        change.parent = before.reply_to;
         change.federated = None;
         change.members_only = before.extension.members_only;
         let guests = before.extension.restriction.and_then(|restriction| restriction.guests);
@@ -129,10 +121,10 @@ pub(crate) fn admit(cx: Context<'_>, Revision { post, change, .. }: &Revision) -
         after.extension.federated = change.federated.clone();
         check_edit(cx, &before, &after)?;
         after.extension.poll.as_deref().map_or(Ok(()), |poll| polls::check_edit(cx, post, poll))?;
-        change.notifies = (is_upgraded && !cx.is_import()).then(|| newly_mentioned(cx, &row, &after)).flatten();
+        change.notifies = if cx.is_import() { None } else { newly_mentioned(cx, &row, &after) };
     }
     change.check().map_err(bad_request)?;
-    Ok(Revision::from_parts(post.clone(), change))
+    Ok(Revision { post: post.clone(), change })
 }
 
 /// Rejects an edit that reuses the id of another one, or is one too many.
@@ -143,7 +135,7 @@ fn check_repeats(cx: Context<'_>, id: &RequestId, row: &RequestRow<Payload>, cha
         return Err(Refusal::new(ErrorCode::IdReused, message));
     }
     let edits = row.revisions.len();
-    if edits >= cx.widened(limits::POST_EDITS_MAX, limits::WIDE_EDITS_MAX) {
+    if edits >= limits::WIDE_EDITS_MAX {
         return Err(bad_request(format!(
             "the post {id} was edited {edits} times, which is the limit: delete it and write a new one"
         )));
@@ -178,7 +170,7 @@ fn newly_mentioned(cx: Context<'_>, row: &RequestRow<Payload>, after: &Post) -> 
         posts::named(post).filter_map(account).chain(by_id.copied()).collect()
     };
     if let Some(restriction) = &after.extension.restriction {
-        if !cx.is_remote() || cx.version < capability::REMOTE_AUDIENCES {
+        if !cx.is_remote() {
             return None;
         }
         let is_new =

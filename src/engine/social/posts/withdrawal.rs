@@ -14,7 +14,6 @@ use crate::replica::rows::Rows;
 use crate::social::context::Context;
 use crate::social::posts::backdate::NextEntry;
 use crate::social::tables::posts;
-use gaggle_base::capability;
 use gaggle_base::id::{Origin, RequestId, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -84,7 +83,7 @@ pub(crate) fn post_id(cx: Context<'_>) -> RequestId {
 fn withdrawn_by<'a>(cx: Context<'a>, record: &Record) -> Option<Generations<'a>> {
     let (Collection::ScheduledPost, RecordKey::Id(key)) = (record.collection, &record.key) else { return None };
     let before: ScheduledPost = cx.view().value(cx.user, record.collection, &record.key).get()?;
-    let applies = cx.version >= capability::WITHDRAWAL && !cx.is_job() && !cx.is_import();
+    let applies = !cx.is_job() && !cx.is_import();
     (applies && (record.value != Value::Off || cx.wall < before.at)).then(|| Generations::of(cx, *key))
 }
 
@@ -100,7 +99,7 @@ pub(crate) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
         let collection = Collection::ScheduledMedia;
         let key = id.key();
         let value = cx.view().value(cx.user, collection, &key);
-        Record::from_parts(collection, key, value)
+        Record { collection, key, value }
     });
     let withdrawal = Payload::revision(cx.user, post.request, Change::default());
     media.filter(|record| record.value != Value::Off).map(Payload::Record).chain([withdrawal]).collect()
@@ -109,7 +108,7 @@ pub(crate) fn implied(cx: Context<'_>, record: &Record) -> Vec<Payload> {
 /// The timestamp of a move, or of a job's write to a scheduled post. A cancellation keeps its own, and so wins over both.
 pub(crate) fn place(cx: Context<'_>, entry: NextEntry, payload: &Payload) -> Option<Hlc> {
     let Payload::Record(record) = payload else { return None };
-    if !record.collection.is_scheduled() || cx.version < capability::WITHDRAWAL {
+    if !record.collection.is_scheduled() {
         return None;
     }
     let last = cx.view().record(cx.user, record.collection, &record.key)?.0.hlc;

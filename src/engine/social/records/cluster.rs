@@ -27,7 +27,7 @@ pub fn read(
     }
     let (found, next) = list::after(view, user, collection, after.map(RecordKey::Id).as_ref());
     let found = found.into_iter().filter_map(with_id).collect();
-    Ok(QueryResponse::new_cluster_records(found, next.as_ref().and_then(id)))
+    Ok(QueryResponse::ClusterRecords { found, next: next.as_ref().and_then(id) })
 }
 
 /// All records of a type, by ascending key.

@@ -42,7 +42,7 @@ pub(super) fn after(
 /// [`after`] as a response.
 pub fn page(view: View<'_>, owner: UserId, collection: Collection, key: Option<&RecordKey>) -> QueryResponse {
     let (found, next) = after(view, owner, collection, key);
-    QueryResponse::new_records(found, next)
+    QueryResponse::Records { found, next }
 }
 
 fn keys(view: View<'_>, owner: UserId, of: Collection, after: Option<RecordKey>) -> impl Iterator<Item = RecordKey> {

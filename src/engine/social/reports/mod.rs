@@ -13,7 +13,6 @@ use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::record::operator_id;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::admin::Report;
 use gaggle_protocol::model::users::admin::{Event, Triage};
 
@@ -59,7 +58,7 @@ fn check(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if report.posts.iter().any(|post| post.author != report.account) {
         return Err(bad_request("a report can only have posts of the reported account"));
     }
-    let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
+    let viewer = Viewer::new(cx.view(), cx.user);
     let check = |post| {
         viewer.check_readable(post).or_else(|error| reader_at_server(cx.view(), cx.user, post).map(drop).ok_or(error))
     };
@@ -75,7 +74,7 @@ pub(crate) fn reader_at_server(view: View<'_>, reporter: UserId, post: &PostId) 
         .then(|| Ids::owners_of(view.rows, Collection::Follow, &RecordKey::Account(post.author)).descending(None));
     restriction.named().chain(followers.into_iter().flatten()).find(|user| {
         remote::server_of(view.rows, *user).as_ref() == Some(&server)
-            && Viewer::new(view, *user, Scope::All).check_readable(post).is_ok()
+            && Viewer::new(view, *user).check_readable(post).is_ok()
     })
 }
 

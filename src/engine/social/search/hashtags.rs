@@ -26,7 +26,7 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
     // A suspended account may have made up thousands.
     let rows = Limited::new(viewer.view.rows, limits::ANSWER_EFFECTS_MAX);
     let view = View::new(&rows, viewer.view.upto);
-    let viewer = Viewer::new(view, viewer.user, viewer.scope);
+    let viewer = Viewer::new(view, viewer.user);
     let mut reader = Reader::new(&viewer, Filter::Public);
     let index = TagIndex::posted(view.rows);
     let mut names = BTreeMap::new();
@@ -39,7 +39,7 @@ pub(crate) fn search(viewer: &Viewer<'_>, text: &str) -> QueryResponse {
             names.entry(tag_key(&tag)).or_insert(tag);
         }
     }
-    QueryResponse::new_names(names.into_values().take(limits::ANSWER_PEOPLE_MAX).collect(), None)
+    QueryResponse::Names { names: names.into_values().take(limits::ANSWER_PEOPLE_MAX).collect(), next: None }
 }
 
 /// The spelling in which an account follows a hashtag; otherwise the given one.
@@ -53,5 +53,8 @@ pub(crate) fn as_followed(view: View<'_>, user: UserId, tag: &Hashtag) -> Hashta
 /// The hashtags that an account follows.
 pub(crate) fn followed(view: View<'_>, user: UserId) -> QueryResponse {
     let tag = |(key, _)| if let RecordKey::Tag(tag) = key { Some(String::from(tag)) } else { None };
-    QueryResponse::new_names(view.keys_on(user, Collection::FollowTag).into_iter().filter_map(tag).collect(), None)
+    QueryResponse::Names {
+        names: view.keys_on(user, Collection::FollowTag).into_iter().filter_map(tag).collect(),
+        next: None,
+    }
 }

@@ -14,16 +14,15 @@ use std::collections::BTreeSet;
 
 use super::dictionary::Dictionary;
 use super::words::{self, Words};
+use crate::replica::keys;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk};
-use crate::replica::{keys, meta};
 use crate::social::tables::derived;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
 use crate::social::tables::search_state::SearchState;
-use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
-use gaggle_protocol::model::text::{stored_fold, terms};
+use gaggle_protocol::model::text::terms;
 
 /// Posts in a block, in blocks of the log: one step keeps the writer for some 5 ms.
 const BLOCK: u64 = 4;
@@ -99,7 +98,7 @@ impl SearchState {
             self.restart(rows);
         }
         // Blocks without slices are replaced one by one, so searches never lack an index.
-        if let Some(end) = Self::unsliced_before(rows, meta::version(rows)).filter(|_| self.holes.is_empty()) {
+        if let Some(end) = Self::unsliced_before(rows).filter(|_| self.holes.is_empty()) {
             let old = block_before(rows, end);
             Self::set_unsliced_before(rows, old.map_or(Hlc::ZERO, |(from, _)| from));
             old.into_iter().for_each(|old| self.make_hole(rows, old));
@@ -122,7 +121,6 @@ impl SearchState {
 /// Indexes the first `posts_max` posts of a range, or fewer if they are long. Returns the end of the new block.
 fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -> Hlc {
     let from = keys::timestamp_of(from);
-    let has_slices = meta::version(rows) >= capability::SHORTCUTS;
     let mut count = 0;
     let mut bytes = 0;
     let mut last = None;
@@ -139,11 +137,7 @@ fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -
                 slices.push((clock, String::new()));
             }
         }
-        let text = match PostRow::decode(value) {
-            Some(post) if has_slices => words::searched(&*rows, key, &post),
-            Some(post) => stored_fold(&words::texts(&*rows, key, &post)),
-            None => String::new(),
-        };
+        let text = PostRow::decode(value).map(|post| words::searched(&*rows, key, &post)).unwrap_or_default();
         count += 1;
         bytes += text.len();
         slices.last_mut().into_iter().for_each(|(_, all)| all.extend([&text, "\n"]));
@@ -151,13 +145,11 @@ fn write_block(rows: &mut dyn RowsMut, from: Hlc, mut to: Hlc, posts_max: u64) -
     });
     if count > 0 {
         let mut row = keys::timestamp_of(to).to_vec();
-        if has_slices {
-            row.push(SLICED);
-            row.extend(slices.iter().flat_map(|(start, _)| keys::timestamp_of(*start)));
-        }
+        row.push(SLICED);
+        row.extend(slices.iter().flat_map(|(start, _)| keys::timestamp_of(*start)));
         rows.put(Table::Meta, &row_key(&from), &row);
         let all = slices.iter().zip(0..).flat_map(|((_, text), slice)| terms(text).map(move |term| (term, slice)));
-        Dictionary { has_slices, ..dictionary(&from) }.write(rows, all);
+        Dictionary { has_slices: true, ..dictionary(&from) }.write(rows, all);
     }
     to
 }

@@ -102,7 +102,7 @@ impl<'a> Scan<'a> {
             && posts.len() < to_usize(limit)
         {
             if posts.is_empty() {
-                return QueryResponse::new_only_hidden(upto);
+                return QueryResponse::OnlyHidden { upto };
             }
             *more = true;
         }

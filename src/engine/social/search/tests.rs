@@ -1,7 +1,7 @@
 //! Search operators, folded spellings, and scans that stop at their limit.
 
 use crate::replica::keys::Timestamp;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{
     ANN, BOB, CAT, club, club_at_6, composed, current_club, follow_tag, mark, new_post, page, reply, text, upgrade_to_6,
 };
@@ -9,7 +9,6 @@ use crate::service::testing::host::{Host, refused, user};
 use crate::social::search::scan::Scan;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
-use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{DAY, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -17,7 +16,7 @@ use gaggle_protocol::model::posts::poll::Poll;
 use gaggle_protocol::model::posts::post::{NewPost, Presentation, Visibility};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{Query, StreamKind, Timeline};
 use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 
 /// The first word of each result.
@@ -34,13 +33,10 @@ fn operators_select_posts() {
     host.wall.0 += micros(DAY);
     host.publish(BOB, reply(&first, Visibility::Public, "two geese, wild https://a.example"));
     let options = Presentation { sensitive: true, language: "de-AT".parse().ok(), ..Presentation::default() };
-    host.publish(BOB, build!(NewPost { presentation: Some(Box::new(options)), ..public("three for @cat") }));
+    host.publish(BOB, NewPost { presentation: Some(Box::new(options)), ..public("three for @cat") });
     host.wall.0 += micros(DAY);
-    host.publish(
-        ANN,
-        build!(NewPost { poll: Some(Box::new(Poll::new(&["a".into(), "b".into()], 600))), ..public("four") }),
-    );
-    host.publish(CAT, build!(NewPost { quote: Some(first.clone()), ..new_post(Visibility::Unlisted, "five") }));
+    host.publish(ANN, NewPost { poll: Some(Box::new(Poll::new(&["a".into(), "b".into()], 600))), ..public("four") });
+    host.publish(CAT, NewPost { quote: Some(first.clone()), ..new_post(Visibility::Unlisted, "five") });
     host.run(CAT, mark(Collection::Boost, &first));
     for (search, expected) in [
         ("from:bob", "two three"),
@@ -70,7 +66,7 @@ fn operators_select_posts() {
         assert_eq!(found(&host, CAT, search), expected, "{search}");
     }
     let flood = page(Timeline::Search("-a ".repeat(33)));
-    assert_eq!(host.evaluate(user(CAT), Scope::All, flood).unwrap_err().code, ErrorCode::BadRequest);
+    assert_eq!(host.evaluate(user(CAT), flood).unwrap_err().code, ErrorCode::BadRequest);
 }
 
 #[test]
@@ -96,7 +92,7 @@ fn a_scan_that_stops_at_its_limit_continues_without_a_gap() {
     }
     let upto = host.store_state().vector;
     let public = host.views(CAT, Timeline::Public);
-    let viewer = Viewer::new(View::new(&host.rows, &upto), user(CAT), Scope::All);
+    let viewer = Viewer::new(View::new(&host.rows, &upto), user(CAT));
     for search in ["-hay", "from:ann -hay"] {
         let mut before = None;
         let mut texts = Vec::new();
@@ -152,7 +148,7 @@ fn all_spellings_of_a_hashtag_are_one_whenever_they_were_stored() {
             host.write(Write::Truncate(host.store_state().vector));
         }
         for kind in [StreamKind::Home, StreamKind::Hashtag("crêmé".into())] {
-            let posts = host.events(CAT, Scope::All, kind, &before).into_iter().filter_map(StreamEvent::into_post);
+            let posts = host.events(CAT, kind, &before).into_iter().filter_map(StreamEvent::into_post);
             assert_eq!(posts.map(|post| post.text).collect::<Vec<_>>(), all);
         }
     }
@@ -173,10 +169,7 @@ fn searches_fold_and_match_the_starts_of_words() {
     let posts = texts.map(|words| host.publish(ANN, composed(words)));
     let warning =
         gaggle_protocol::model::posts::post::Presentation { warning: Some(text("Café")), ..Default::default() };
-    host.publish(
-        ANN,
-        build!(NewPost { presentation: Some(warning.into()), ..reply(&posts[1], Visibility::Public, "behind") }),
-    );
+    host.publish(ANN, NewPost { presentation: Some(warning.into()), ..reply(&posts[1], Visibility::Public, "behind") });
     let searches =
         [("munchen GRUSSE", 0), ("\"aus münch\"", 0), ("tomórrow", 1), ("row", 2), ("京都 rust", 3), ("lodz", 4)];
     for (words, at) in searches {
@@ -186,7 +179,8 @@ fn searches_fold_and_match_the_starts_of_words() {
     assert_eq!(host.sees(CAT, Timeline::Search("\"us munchen\"".into())), [""; 0]);
 
     host.run(BOB, Operation::set_own(Collection::DisplayName, Value::Text(text("José Müller"))));
-    let people = |words: &str| host.listed_names(CAT, Query::new_search_accounts(words.into(), String::new()));
+    let people =
+        |words: &str| host.listed_names(CAT, Query::SearchAccounts { text: words.into(), after: String::new() });
     assert_eq!(["jose", "mull JOS", "ＢＯ", "bob müller"].map(people), [["bob"]; 4]);
     assert_eq!((people("an"), people("ller").len(), people("").len()), (vec!["ann".into()], 0, 4));
 }

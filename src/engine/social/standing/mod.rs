@@ -18,7 +18,6 @@ use crate::social::federation;
 use crate::social::moderation::{self, roles};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, remote};
-use gaggle_base::capability;
 use gaggle_base::id::PublicKey;
 use gaggle_protocol::model::record::{key_of, operator_id};
 use gaggle_protocol::model::requests::operation::Operation;
@@ -50,11 +49,11 @@ fn list_for_staff(_: UserId, record: &Record) -> Vec<Topic> {
 
 /// The records that an owner's write implies, each with its owner.
 pub(crate) fn implied(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<(UserId, Record)> {
-    if cx.version < capability::STANDING {
-        return Vec::new();
-    }
     if record.deletes_account_of(owner) {
-        return vec![(operator_id(), Record::from_parts(Collection::KeptReports, record.key.clone(), Value::On))];
+        return vec![(
+            operator_id(),
+            Record { collection: Collection::KeptReports, key: record.key.clone(), value: Value::On },
+        )];
     }
     if cx.is_import() {
         return Vec::new();

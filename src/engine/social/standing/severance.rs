@@ -60,7 +60,7 @@ pub(super) fn ended_tie(cx: Context<'_>, follower: UserId, record: &Record) -> O
     }
     let tie = ended(view, cx.user, other);
     let tie = if follower == cx.user { Tie { following: true, ..tie } } else { Tie { follower: true, ..tie } };
-    Some(Record::from_parts(Collection::SeveredTie, RecordKey::Account(other), Value::of(&tie)))
+    Some(Record { collection: Collection::SeveredTie, key: RecordKey::Account(other), value: Value::of(&tie) })
 }
 
 /// One page of a user's severed ties, by descending account id.

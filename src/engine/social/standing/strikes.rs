@@ -9,7 +9,6 @@
 
 use std::cmp::Reverse;
 
-use crate::replica::meta;
 use crate::social::context::{Context, bad_request};
 use crate::social::dates;
 use crate::social::moderation::appeals::{self, stored};
@@ -18,7 +17,6 @@ use crate::social::moderation::{self, bulk};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
 use crate::social::tables::{journal, names};
-use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::Hlc;
@@ -91,7 +89,7 @@ pub(crate) fn revocations(view: View<'_>, op: &Operation) -> Vec<(RequestId, Ope
         return Vec::new();
     };
     let approves = |value: &Value| value.get().is_some_and(|decision: Decision| decision.is_approved);
-    let is_due = approves(value) && meta::version(view.rows) >= capability::SANCTION_CAUSES;
+    let is_due = approves(value);
     let Some((collection, user, at)) = appealed_sanction(view, *key).filter(|_| is_due) else { return Vec::new() };
     let mut history = History::load(view.rows, collection, user);
     // Earlier releases could add a second strike without a second write.
@@ -149,5 +147,9 @@ pub(super) fn notice(cx: Context<'_>, record: &Record) -> Option<Record> {
             return Some(SiteNotice { to: Addressee::Account(account), subject }.record(key));
         }
     };
-    Some(Record::from_parts(Collection::Warning, RecordKey::Id(key), Value::of(&Warning { account, sanction, text })))
+    Some(Record {
+        collection: Collection::Warning,
+        key: RecordKey::Id(key),
+        value: Value::of(&Warning { account, sanction, text }),
+    })
 }

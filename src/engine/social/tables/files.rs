@@ -15,7 +15,6 @@ use gaggle_protocol::model::media::files::{FileHash, MediaFiles, MediaId};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::tagged;
-use gaggle_protocol::unknown_variant;
 
 /// The prefix in Topics of the references by file hash. The prefixes of lists are below it.
 const BY_HASH: u8 = 0x80;
@@ -58,7 +57,6 @@ pub(super) fn add(rows: &mut Digested<'_>, effect: &Effect<'_, Kind>, cause: &Ca
             Payload::Post(_) | Payload::Revision(_) | Payload::Register(_) | Payload::Trim(_) => {
                 Referrer::Post(cause.request.clone())
             }
-            _ => unknown_variant(),
         };
         let row_keys = row_keys(effect, &files);
         let row = rows::encode(&Reference { owner: effect.user, at: effect.at, referrer, files });

@@ -44,8 +44,9 @@ impl<'a> Follows<'a> {
         if !is_locked && !is_screened {
             return Some(requested);
         }
-        let approval = Record::from_parts(Collection::FollowApproval, RecordKey::Account(follower), Value::On);
-        let unlock = Record::from_parts(Collection::Locked, RecordKey::Own, Value::Off);
+        let approval =
+            Record { collection: Collection::FollowApproval, key: RecordKey::Account(follower), value: Value::On };
+        let unlock = Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::Off };
         [approval, unlock].iter().filter_map(|record| self.view.first_write_after(followee, record, requested)).min()
     }
 

@@ -8,11 +8,9 @@
 //! Earlier releases showed every post under its first timestamp, and their posts keep that id. One further record per author
 //! says from when on the last attempt with a key counts.
 
-use crate::replica::meta;
 use crate::replica::payload::Carrier;
 use crate::replica::rows::Rows;
 use crate::social::tables::{posts, records};
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -20,7 +18,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::act::{Attempt, KEYED_PREFIX};
-use gaggle_protocol::unknown_variant;
 
 /// The id of a post among all of its stored entries.
 pub(crate) fn of(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
@@ -30,7 +27,7 @@ pub(crate) fn of(rows: &dyn Rows, post: &PostId) -> Option<Hlc> {
 /// The id of a post that has these entries, the earliest first.
 pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Option<Hlc> {
     let first = entries.first()?.hlc;
-    if entries.len() == 1 || meta::version(rows) < capability::ACTS {
+    if entries.len() == 1 {
         return Some(first);
     }
     let marks = records::history(rows, post.author, Collection::PostAttempt, &RecordKey::Post(post.clone()));
@@ -44,7 +41,6 @@ pub(crate) fn among(rows: &dyn Rows, post: &PostId, entries: &[Carrier]) -> Opti
         Attempt::Resend => Some(Wall(entry.hlc.wall().0.saturating_add(micros(limits::POST_RESEND_LEAD)))),
         Attempt::First => keyed_since.filter(|since| *since <= entry.hlc).map(|_| entry.hlc.wall()),
         Attempt::Recovery => None,
-        _ => unknown_variant(),
     };
     let last = entries.iter().filter_map(|entry| Some((rank(entry)?, entry.hlc))).max();
     Some(last.map_or(first, |(_, id)| id))
@@ -56,7 +52,6 @@ pub(crate) fn mark_key(rows: &dyn Rows, post: PostId, attempt: Attempt) -> Optio
         Attempt::Resend | Attempt::Recovery => Some(RecordKey::Post(post)),
         Attempt::First if is_keyed(&post) && keyed_since(rows, post.author).is_none() => since_key(post.author),
         Attempt::First => None,
-        _ => unknown_variant(),
     }
 }
 

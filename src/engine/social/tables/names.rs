@@ -24,7 +24,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, key_of};
 use gaggle_protocol::model::remote::{RemoteActor, is_remote_key};
 use gaggle_protocol::model::users::account::Register;
-use gaggle_protocol::unknown_variant;
 
 /// The fewest digits of a suffix.
 const SUFFIX_DIGITS: usize = 4;
@@ -277,6 +276,5 @@ pub(crate) fn of_key(rows: &dyn Rows, owner: UserId, key: &RecordKey) -> String 
         RecordKey::Post(post) => post.request.to_string(),
         RecordKey::Id(id) => id.to_string(),
         RecordKey::Tag(tag) => format!("#{tag}"),
-        _ => unknown_variant(),
     }
 }

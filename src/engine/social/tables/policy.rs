@@ -234,7 +234,6 @@ pub(crate) fn check(record: &Record, owner: UserId) -> Result<(), &'static str> 
         }
         RecordKey::Id(_) => policy.key == KeyType::Id,
         RecordKey::Tag(_) => policy.key == KeyType::Tag,
-        _ => false,
     };
     let value_fits = match (&record.value, policy.value) {
         (Value::Off, _) | (Value::On, ValueType::Toggle) => true,

@@ -8,7 +8,6 @@ use crate::replica::payload::{Carrier, Carriers, Cause, KnownRevision};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
 use crate::social::tables::topic::{Topic, TopicRow};
-use gaggle_base::build;
 use gaggle_base::convert;
 use gaggle_base::id::{Hashtag, PostText, RequestId, UserId};
 use gaggle_base::limits;
@@ -64,11 +63,7 @@ impl<'a> PostRow<'a> {
 
     pub(crate) fn into_post(self) -> Option<Post> {
         let Self { text, reply_to, presentation, extension, .. } = self;
-        Some(build!(Post {
-            reply_to,
-            presentation,
-            ..Post::from_parts(PostText::stored(text.to_owned()).ok()?, extension)
-        }))
+        Some(Post { reply_to, presentation, ..Post::from_parts(PostText::stored(text.to_owned()).ok()?, extension) })
     }
 }
 

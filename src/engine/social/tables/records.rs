@@ -18,7 +18,6 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
-use gaggle_protocol::unknown_variant;
 
 /// A row of the table of records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +66,6 @@ pub(super) fn index(rows: &mut Digested<'_>, owner: UserId, subject: &[u8]) {
         Value::Typed(bytes) if record.collection.has(Flag::ListedWithValue) => Some(bytes),
         Value::Typed(_) if record.collection.has(Flag::Listed) => Some(Vec::new()),
         Value::Off | Value::Text(_) | Value::Typed(_) => None,
-        _ => unknown_variant(),
     });
     let inverse = keys::join([subject, &owner.0]);
     match (listed, rows.get(Table::SettingsBySubject, &inverse)) {

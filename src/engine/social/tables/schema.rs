@@ -17,8 +17,8 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::{Change, PostId, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::remote::FEDERATED_SINCE;
 use gaggle_protocol::model::remote::is_remote_key;
-use gaggle_protocol::unknown_variant;
 
 /// The lists in which the effect appears. They depend on nothing else, so the order of entries does not matter.
 pub(crate) fn topics(payload: &Payload, user: UserId) -> Vec<topic::Topic> {
@@ -26,7 +26,6 @@ pub(crate) fn topics(payload: &Payload, user: UserId) -> Vec<topic::Topic> {
         Payload::Post(post) => posts::topics(user, post),
         Payload::Record(record) => (record.collection.policy().topics)(user, record),
         Payload::Register(_) | Payload::Trim(_) | Payload::Revision(_) => Vec::new(),
-        _ => unknown_variant(),
     }
 }
 
@@ -36,7 +35,6 @@ pub(crate) fn concerns(payload: &Payload, rows: &dyn Rows, user: UserId) -> Stri
         Payload::Record(record) => names::of_key(rows, user, &record.key),
         Payload::Revision(revision) => revision.post.request.to_string(),
         Payload::Register(_) | Payload::Post(_) | Payload::Trim(_) => names::shown_or_id(rows, user),
-        _ => unknown_variant(),
     }
 }
 
@@ -54,7 +52,6 @@ impl payload::Payload for Payload {
             Self::Register(_) | Self::Post(_) | Self::Record(_) => MergeAction::Effect,
             Self::Trim(trim) => MergeAction::Trim(trim.before),
             Self::Revision(Revision { post, change, .. }) => MergeAction::Revise(post.author, &post.request, change),
-            _ => unknown_variant(),
         }
     }
 
@@ -65,7 +62,7 @@ impl payload::Payload for Payload {
     fn cutoff(scope: &Scope) -> Self {
         let is_dependent = matches!(scope, Scope::Writes(_, subject) if records::is_dependent(subject));
         let collection = if is_dependent { Collection::DependentCutoff } else { Collection::Cutoff };
-        Self::Record(Record::from_parts(collection, RecordKey::Own, Value::Typed(rows::encode(scope))))
+        Self::Record(Record { collection, key: RecordKey::Own, value: Value::Typed(rows::encode(scope)) })
     }
 
     fn cutoff_scope(&self) -> Option<Scope> {
@@ -74,7 +71,7 @@ impl payload::Payload for Payload {
     }
 
     fn revision(author: UserId, request: RequestId, change: Change) -> Self {
-        Self::Revision(Revision::from_parts(PostId { author, request }, change))
+        Self::Revision(Revision { post: PostId { author, request }, change })
     }
 
     fn is_delete(change: &Change) -> bool {
@@ -146,28 +143,24 @@ impl payload::Payload for Payload {
             Self::Revision(revision) => require(revision.post.author == user, "a revision of another account's post")
                 .and(revision.change.check())
                 .and(revision.change.restriction.iter().try_for_each(|restriction| restriction.check(user))),
-            _ => unknown_variant(),
         }
     }
 
     fn since(&self) -> u16 {
         match self {
-            Self::Register(register) if is_remote_key(&register.key) => capability::FEDERATION,
-            Self::Register(register) if register.name.as_str().len() > gaggle_base::limits::SHORT_NAME_CHARS_MAX => {
-                capability::WIDE_LIMITS
-            }
+            Self::Register(register) if is_remote_key(&register.key) => FEDERATED_SINCE,
+            Self::Register(register) if register.name.as_str().len() > gaggle_base::limits::SHORT_NAME_CHARS_MAX => 17,
             Self::Register(_) => 0,
-            Self::Post(post) if post.is_large() => post.extension.since().max(capability::LONG_TEXTS),
+            Self::Post(post) if post.is_large() => post.extension.since().max(crate::replica::entry::LONG_SINCE),
             Self::Post(post) => post.extension.since(),
             Self::Record(record @ Record { collection: Collection::Cutoff, .. }) => match self.cutoff_scope() {
-                Some(Scope::Entries(_)) => capability::ERASURE,
+                Some(Scope::Entries(_)) => 12,
                 Some(Scope::User(_) | Scope::Request(..)) => capability::ENDED_RECORDS,
                 Some(Scope::Writes(..) | Scope::Forgettable) | None => record.since(),
             },
             Self::Record(record) => record.since(),
             Self::Trim(_) => 1,
             Self::Revision(revision) => revision.change.since(),
-            _ => unknown_variant(),
         }
     }
 
@@ -182,7 +175,6 @@ impl payload::Payload for Payload {
             Self::Record(_) => Kind::Record,
             Self::Trim(_) => Kind::Trim,
             Self::Revision(_) => Kind::Revision,
-            _ => unknown_variant(),
         }
     }
 
@@ -191,7 +183,6 @@ impl payload::Payload for Payload {
             Self::Post(post) => post.subject(),
             Self::Record(record) => record.key.subject(record.collection),
             Self::Register(_) | Self::Trim(_) | Self::Revision(_) => Vec::new(),
-            _ => unknown_variant(),
         }
     }
 
@@ -214,7 +205,6 @@ impl payload::Payload for Payload {
             Self::Record(record) => rows::encode(&(cause, record)),
             // These have no effect of their own.
             Self::Trim(_) | Self::Revision(_) => rows::encode(cause),
-            _ => unknown_variant(),
         }
     }
 
@@ -273,8 +263,8 @@ impl payload::Payload for Payload {
         posts::index_revisions(rows, request, old.1, new.1);
     }
 
-    fn is_index_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
-        SearchState::is_due(rows, version, entries) || derived::is_due(rows, version)
+    fn is_index_due(rows: &dyn Rows, entries: u64) -> bool {
+        SearchState::is_due(rows, entries) || derived::is_due(rows)
     }
 }
 

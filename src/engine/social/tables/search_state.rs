@@ -16,9 +16,6 @@ const FORMAT_KEY: &[u8] = b"search format 2";
 /// The key of the timestamp before which blocks may lack slices.
 const UNSLICED_KEY: &[u8] = b"search unsliced";
 
-/// The cluster version since which posts are indexed. An older process would misread the index.
-const SINCE: u16 = capability::SEARCH_DICTIONARIES;
-
 /// Which posts are indexed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct SearchState {
@@ -68,9 +65,9 @@ impl SearchState {
     }
 
     /// The timestamp before which blocks are still to get slices, if any are.
-    pub(crate) fn unsliced_before(rows: &dyn Rows, version: u16) -> Option<Hlc> {
-        let stored = || rows.get(Table::Meta, UNSLICED_KEY).and_then(|row| rows::decode(&row)).unwrap_or(Hlc(u64::MAX));
-        (version >= capability::SHORTCUTS).then(stored).filter(|end| *end > Hlc::ZERO)
+    pub(crate) fn unsliced_before(rows: &dyn Rows) -> Option<Hlc> {
+        let end = rows.get(Table::Meta, UNSLICED_KEY).and_then(|row| rows::decode(&row)).unwrap_or(Hlc(u64::MAX));
+        (end > Hlc::ZERO).then_some(end)
     }
 
     pub(crate) fn set_unsliced_before(rows: &mut dyn RowsMut, end: Hlc) {
@@ -78,17 +75,13 @@ impl SearchState {
     }
 
     /// Whether posts wait to be indexed.
-    pub(super) fn is_due(rows: &dyn Rows, version: u16, entries: u64) -> bool {
-        version >= SINCE
-            && (entries >= Self::load(rows).due
-                || !Self::is_current(rows)
-                || Self::unsliced_before(rows, version).is_some())
+    pub(super) fn is_due(rows: &dyn Rows, entries: u64) -> bool {
+        entries >= Self::load(rows).due || !Self::is_current(rows) || Self::unsliced_before(rows).is_some()
     }
 }
 
 /// Format 3 has dictionaries. In format 4 they also have alt texts, polls and the whole text of remote posts, and
 /// in format 5 the addresses of links that have a text.
 fn current_format(rows: &dyn Rows) -> [u8; 1] {
-    let later = [capability::FULL_FEDERATION, capability::SEARCHED_LINKS];
-    [3 + later.into_iter().map(|since| u8::from(meta::version(rows) >= since)).sum::<u8>()]
+    if meta::version(rows) >= capability::SEARCHED_LINKS { [5] } else { [4] }
 }

@@ -30,7 +30,6 @@ use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::query::{PostsQuery, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 pub(crate) use gaggle_protocol::rejection::no_such_post;
-use gaggle_protocol::unknown_variant;
 
 pub(crate) const COLLECTIONS: &[Declaration] =
     &[declare(Collection::HomeRead, Own, Text(20), Owner(ANY), Local, WithOwner).verb("read", "read").flags(&[NoText])];
@@ -102,7 +101,6 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         | Timeline::One(_) => {
             return Ok((Sources::of(Vec::new()), Filter::Nothing));
         }
-        _ => unknown_variant(),
     };
     Ok((Sources::of(vec![Source::all(topic)]), filter))
 }

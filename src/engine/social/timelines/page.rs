@@ -73,7 +73,7 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
         Capacity { bytes: limits::FRAME_BYTES_MAX - limits::ANSWER_BYTES_MAX / 2, ..Capacity::new(limit) };
     let posts = Vec::from_iter(posts.take(capacity.posts).take_while(|post| capacity.takes(post, 0)));
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
-        return QueryResponse::new_only_hidden(last);
+        return QueryResponse::OnlyHidden { upto: last };
     }
     QueryResponse::new_posts(posts, false, view.upto.clone())
 }
@@ -128,7 +128,7 @@ pub(crate) fn newest_of(
         item.lower(&mut below);
     }
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
-        return QueryResponse::new_only_hidden(last);
+        return QueryResponse::OnlyHidden { upto: last };
     }
     more |= scanned == limits::ANSWER_EFFECTS_MAX;
     posts.reverse();

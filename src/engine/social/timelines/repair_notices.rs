@@ -33,7 +33,7 @@ pub(crate) fn create(commit: &mut Commit<'_, Payload>, missed: &[Missed]) {
         key.0[..8].copy_from_slice(&missed.carrier.hlc.0.to_be_bytes());
         let request = uuid::Builder::from_random_bytes(key.0).into_uuid();
         let value = Value::Typed(rows::encode(missed));
-        let notice = Record::from_parts(Collection::RepairNotice, RecordKey::Id(key), value);
+        let notice = Record { collection: Collection::RepairNotice, key: RecordKey::Id(key), value };
         if let Err(error) = commit.create_own(operator_id(), request.into(), Payload::Record(notice)) {
             tracing::warn!(%error, "cannot log the notice of a repaired write");
         }

@@ -13,7 +13,6 @@ use crate::replica::rows::Rows;
 use crate::social::context::Context;
 use crate::social::posts::backdate::{NextEntry, free_timestamp};
 use crate::social::tables::{backdated, names, posts, records};
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -23,7 +22,6 @@ use gaggle_protocol::model::record::{Record, RecordKey};
 use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::personal::ListMember;
-use gaggle_protocol::unknown_variant;
 
 /// The payload of a delete whose post is unknown here, if the request says who may know of that post. `op` is the write with
 /// its local ids.
@@ -38,9 +36,9 @@ pub(crate) fn tombstone(cx: Context<'_>, dated: &Dated, op: &Operation) -> Optio
     {
         return None;
     }
-    let change = build!(Change { parent: change.parent.clone(), restriction, ..Change::default() });
+    let change = Change { parent: change.parent.clone(), restriction, ..Change::default() };
     (post.author == cx.user && posts::request(cx.rows, post).is_none())
-        .then(|| Payload::Revision(Revision::from_parts(post.clone(), change)))
+        .then(|| Payload::Revision(Revision { post: post.clone(), change }))
 }
 
 /// The timestamp of the write's effect, or `None` if it must get that of the import.
@@ -69,7 +67,6 @@ pub(crate) fn predecessors(rows: &dyn Rows, user: UserId, payload: &Payload) -> 
             row.entries.iter().take(1).chain(revisions).map(|entry| entry.timestamp()).collect()
         }
         Payload::Post(_) | Payload::Trim(_) => Vec::new(),
-        _ => unknown_variant(),
     }
 }
 

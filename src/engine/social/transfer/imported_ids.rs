@@ -4,13 +4,12 @@
 //! post may belong to another post here. The post then gets an *alias*, which derives from the id as the export spells it,
 //! and every later line that names the id finds the alias first.
 
+use crate::replica::request_age;
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::Rows;
-use crate::replica::{meta, request_age};
 use crate::social::dates;
 use crate::social::tables::posts;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
@@ -19,7 +18,6 @@ use gaggle_protocol::model::posts::post::{NewPost, PostId};
 use gaggle_protocol::model::record::{Record, RecordKey, key_of};
 use gaggle_protocol::model::references;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::unknown_variant;
 
 /// An import moves a post by a few microseconds if another one has its time.
 const SAME_TIME_US: u64 = 1_000;
@@ -31,7 +29,6 @@ pub(crate) fn referenced_post(op: &mut Operation) -> Option<&mut PostId> {
         Operation::Revision(revision) => Some(&mut revision.post),
         Operation::Record(Record { key: RecordKey::Post(post), .. }) => Some(post),
         Operation::Record(_) | Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => None,
-        _ => unknown_variant(),
     }
 }
 
@@ -66,7 +63,6 @@ pub(crate) fn localize(rows: &dyn Rows, user: UserId, id: &mut RequestId, op: &m
         Operation::Register(_) | Operation::RemoveFollower(_) | Operation::Dated(_) => {
             *id = respelled(rows, user, id);
         }
-        _ => unknown_variant(),
     }
     Ok(())
 }
@@ -135,7 +131,7 @@ fn check_target(rows: &dyn Rows, post: &PostId, created: Option<Wall>, deleted: 
     let reason = match created {
         Some(created) if has_date(rows, &row, created) => return Ok(()),
         Some(_) => "has another date than the one that this line deletes, and was kept",
-        None if is_generated(&post.request) || meta::version(rows) < capability::DISTINCT_IDS => return Ok(()),
+        None if is_generated(&post.request) => return Ok(()),
         None if item.is_imported(rows) && is_older() => return Ok(()),
         None => "may not be the one that this line deletes, and was kept: to delete it, import the line without `at`",
     };

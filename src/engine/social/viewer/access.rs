@@ -75,11 +75,11 @@ pub struct Viewer<'a> {
 }
 
 impl<'a> Viewer<'a> {
-    pub(crate) fn new(view: View<'a>, user: UserId, scope: Scope) -> Self {
+    pub(crate) fn new(view: View<'a>, user: UserId) -> Self {
         Self {
             view,
             user,
-            scope,
+            scope: Scope::All,
             preferences: Preferences::new(view, user),
             is_moderating: false,
             admitted: OnceCell::new(),
@@ -94,9 +94,19 @@ impl<'a> Viewer<'a> {
         }
     }
 
-    /// A reader without an account, who gets no restricted posts, and these of the others.
+    /// A reader without an account.
+    pub(crate) fn anonymous(view: View<'a>) -> Self {
+        Self::new(view, UserId::NOBODY).within(Scope::Public)
+    }
+
+    /// An anonymous reader who gets these of the unrestricted posts.
     pub(crate) fn any(view: View<'a>, admitted: Admitted) -> Self {
-        Self { admitted: admitted.into(), ..Self::new(view, UserId::NOBODY, Scope::Unrestricted) }
+        Self { admitted: admitted.into(), ..Self::anonymous(view) }
+    }
+
+    /// The same reader, with this scope.
+    pub(crate) fn within(&self, scope: Scope) -> Self {
+        Self { scope, ..Self::new(self.view, self.user) }
     }
 
     /// Which of the unrestricted posts it may see.
@@ -111,7 +121,7 @@ impl<'a> Viewer<'a> {
     /// The viewer for moderation lists, in which an operator sees posts of every audience. Elsewhere an operator is an
     /// anonymous reader, because gateways have an operator's key too.
     pub(crate) fn moderating(&self) -> Self {
-        Self { is_moderating: self.user == operator_id(), ..Self::new(self.view, self.user, self.scope) }
+        Self { is_moderating: self.user == operator_id(), ..self.within(self.scope) }
     }
 
     /// Whether an account has blocked the viewer.
@@ -256,7 +266,6 @@ impl<'a> Viewer<'a> {
             (Visibility::Private, _) | (_, QuotePolicy::Nobody) => false,
             (_, QuotePolicy::Followers) => self.follows(author),
             (_, QuotePolicy::Public) => true,
-            (_, _) => false,
         }
     }
 

@@ -18,7 +18,6 @@ use crate::social::tables::spellings::TagIndex;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{backdated, posts, records};
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
@@ -27,7 +26,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView};
-use gaggle_protocol::unknown_variant;
 
 /// The period before a boost in which the same post makes it a repeat.
 struct BoostWindow {
@@ -120,7 +118,6 @@ impl<'a> Interests<'a> {
             Visibility::Unlisted => self.is_own_or_followed(details.user),
             Visibility::Public => !self.is_limited(details.user),
             Visibility::Private | Visibility::Direct => true,
-            _ => unknown_variant(),
         };
         !self.hides(by)
             && !self.hides(details.user)
@@ -196,7 +193,7 @@ impl<'a> Interests<'a> {
 
         if let Some((at, _)) = posts::find(rows, &id)
             && window.contains(at)
-            && self.includes(id.author, at, &build!(PostDetails { boosted_by: None, ..boost.details().clone() }))
+            && self.includes(id.author, at, &PostDetails { boosted_by: None, ..boost.details().clone() })
         {
             return true;
         }

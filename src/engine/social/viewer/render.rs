@@ -7,7 +7,6 @@ use super::consent::{self, Consent};
 use super::rendered::Rendered;
 use super::{embeds, mutes};
 use crate::replica::keys::Timestamp;
-use crate::replica::meta;
 use crate::replica::payload::{Carriers, Cause};
 use crate::replica::rows::{self, Rows};
 use crate::social::blocks;
@@ -20,8 +19,6 @@ use crate::social::tables::records::RecordRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{boosts, given_id, remote};
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
@@ -103,7 +100,7 @@ impl Viewer<'_> {
             (false, true) => QuoteState::MutedAccount,
             (false, false) => QuoteState::Accepted,
         };
-        build!(Quote { created: Some(post.details.created), post: Some(Box::new(post)), ..Quote::from_parts(state) })
+        Quote { created: Some(post.details.created), post: Some(Box::new(post)), ..Quote::from_parts(state) }
     }
 }
 
@@ -124,8 +121,6 @@ pub(crate) struct Renderer<'a> {
     counter: Counter<'a>,
     counts: BTreeMap<PostId, PostCounts>,
     polls: BTreeMap<PostId, PollView>,
-    /// Whether the cluster version allows quotes.
-    has_quotes: Option<bool>,
 }
 
 impl<'a> Renderer<'a> {
@@ -137,7 +132,6 @@ impl<'a> Renderer<'a> {
             names: Default::default(),
             counts: Default::default(),
             polls: Default::default(),
-            has_quotes: None,
         }
     }
 
@@ -213,7 +207,7 @@ impl<'a> Renderer<'a> {
         // An edit takes effect as soon as the host has it, so its timestamp does too.
         let edited = || posts::last_edit(self.view.rows, &id);
         let given = (!cause.entries.also.is_empty()).then(|| given_id::of(self.view.rows, &id)).flatten();
-        let mut details = build!(PostDetails {
+        let mut details = PostDetails {
             user: author,
             created: given.unwrap_or(created.hlc),
             edited: cause.revised.then(edited).flatten(),
@@ -225,27 +219,17 @@ impl<'a> Renderer<'a> {
             markup: extension.markup,
             members_only: extension.members_only,
             app: extension.app,
-            poll: extension.poll.map(|poll| Box::new(build!(PollView {
-                ends: poll.end(created.hlc),
-                poll: *poll,
-                ..PollView::default()
-            }))),
+            poll: extension
+                .poll
+                .map(|poll| Box::new(PollView { ends: poll.end(created.hlc), poll: *poll, ..PollView::default() })),
             quote_policy: extension.quote_policy,
             federated: extension.federated.map(|one| Box::new(remote::view(self.view.rows, &id, &one))),
             ..PostDetails::default()
-        });
+        };
         details.recipient_names = details.recipients().iter().map(|user| self.name(*user)).collect();
-        let post = build!(PostView {
-            cursor: VersionVector::new(),
-            details,
-            ..PostView::from_parts(
-                id.request,
-                self.name(author),
-                timestamp,
-                seq,
-                shown_text(text, details.attachments.as_deref())
-            )
-        });
+        let text = shown_text(text, details.attachments.as_deref());
+        let cursor = VersionVector::new();
+        let post = PostView { id: id.request, author: self.name(author), timestamp, seq, text, cursor, details };
         Uncounted(post, extension.quote)
     }
 
@@ -274,10 +258,9 @@ impl<'a> Renderer<'a> {
         Rendered { post, parent_restriction, quoted }
     }
 
-    /// Adds what cluster version 7 introduced: poll results, the quote policy and the link preview.
+    /// Adds poll results, the quote policy and the link preview.
     fn add_embeds(&mut self, post: &mut PostView) {
         let rows = self.view.rows;
-        let is_upgraded = *self.has_quotes.get_or_insert_with(|| meta::version(rows) >= capability::QUOTES);
         let id = post.post_id();
         if let Some(view) = &mut post.details.poll {
             let counted = self.polls.entry(id.clone()).or_insert_with(|| {
@@ -285,9 +268,6 @@ impl<'a> Renderer<'a> {
                 PollView::clone(view)
             });
             **view = counted.clone();
-        }
-        if !is_upgraded {
-            return;
         }
         let link = match post.details.remote() {
             Some(content) => content.link.as_deref(),

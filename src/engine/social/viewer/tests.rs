@@ -1,10 +1,9 @@
 //! Privacy (P12): nothing that an outsider reads changes when restricted posts are written.
 
 use crate::replica::rows::Table;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, DAN, club, mark, new_post, page, reply, text};
 use crate::service::testing::host::{Host, user};
-use gaggle_base::build;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -64,7 +63,7 @@ fn every_query(public: &PostId, restricted: &[(PostId, Hlc)]) -> Vec<Query> {
     for name in ["ann", "bob", "cat"].map(str::to_owned) {
         timelines.extend([Timeline::By, Timeline::Profile, Timeline::PinnedBy].map(|of| of(name.clone())));
         queries.extend([Query::Profile(Some(name.clone())), Query::Profiles(vec![name.clone()])]);
-        queries.push(Query::new_search_accounts(name, String::new()));
+        queries.push(Query::SearchAccounts { text: name, after: String::new() });
     }
     for (post, created) in restricted {
         timelines.extend([Timeline::One, Timeline::Thread, Timeline::Versions].map(|of| of(post.clone())));
@@ -72,16 +71,15 @@ fn every_query(public: &PostId, restricted: &[(PostId, Hlc)]) -> Vec<Query> {
         let markers = |collection| Query::related(Related::ToPost(post.clone(), collection), 40);
         queries.extend([Collection::Like, Collection::Boost, Collection::Bookmark].map(markers));
     }
-    let since_start =
-        |of| Query::Posts(build!(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(of, 40) }));
+    let since_start = |of| Query::Posts(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(of, 40) });
     queries.extend(timelines.iter().cloned().map(since_start));
     queries.extend(timelines.into_iter().map(page));
     queries
 }
 
 /// A response without its cursors, which count all entries of the host.
-fn printed(host: &Host, key: UserId, scope: Scope, query: &Query) -> String {
-    let response = format!("{:?}", host.evaluate(key, scope, query.clone()));
+fn printed(host: &Host, key: UserId, query: &Query) -> String {
+    let response = format!("{:?}", host.evaluate(key, query.clone()));
     let origin = format!("{}: #", host.origin);
     response
         .split("cursor: {")
@@ -102,23 +100,11 @@ fn an_outsider_gets_the_same_responses_as_if_restricted_posts_did_not_exist() {
     let (before, after, queries) = before_and_after();
     for query in &queries {
         for who in [DAN, ANONYMOUS].map(user) {
-            assert_eq!(printed(&after, who, Scope::All, query), printed(&before, who, Scope::All, query), "{query:?}");
+            assert_eq!(printed(&after, who, query), printed(&before, who, query), "{query:?}");
         }
     }
-    let found =
-        |who| queries.iter().filter(|query| printed(&after, user(who), Scope::All, query).contains("secret")).count();
+    let found = |who| queries.iter().filter(|query| printed(&after, user(who), query).contains("secret")).count();
     assert!(found(BOB) >= 20 && found(CAT) >= 20, "the queries find the posts for their audience");
-}
-
-#[test]
-fn a_version_1_client_gets_no_restricted_post_even_in_the_audience() {
-    let (_, after, queries) = before_and_after();
-    for query in &queries {
-        for who in [user(ANN), user(BOB), user(CAT), operator_id()] {
-            let response = printed(&after, who, Scope::Unrestricted, query);
-            assert!(!response.contains("secret #") && !response.contains("@ann secret"), "{query:?}: {response}");
-        }
-    }
 }
 
 #[test]
@@ -126,7 +112,7 @@ fn a_gateways_own_key_reads_as_an_anonymous_user() {
     let (_, after, queries) = before_and_after();
     let is_moderation = |query: &Query| matches!(query, Query::Posts(PostsQuery { of: Timeline::Readable, .. }));
     for query in &queries {
-        let response = printed(&after, operator_id(), Scope::All, query);
+        let response = printed(&after, operator_id(), query);
         assert_eq!(response.contains("secret #"), is_moderation(query), "{query:?}: {response}");
     }
 }
@@ -147,16 +133,14 @@ fn streams_deliver_posts_edits_and_deletes_only_to_the_audience() {
         StreamKind::Marked(Collection::Like),
     ];
     for kind in kinds {
-        for (who, scope) in
-            [(DAN, Scope::All), (ANONYMOUS, Scope::All), (BOB, Scope::Unrestricted), (CAT, Scope::Unrestricted)]
-        {
-            assert_eq!(host.events(who, scope, kind.clone(), &since), [], "{kind:?} for {who}");
+        for who in [DAN, ANONYMOUS] {
+            assert_eq!(host.events(who, kind.clone(), &since), [], "{kind:?} for {who}");
         }
     }
-    let home = host.events(BOB, Scope::All, StreamKind::Home, &since);
+    let home = host.events(BOB, StreamKind::Home, &since);
     assert!(home.iter().any(|event| matches!(event, StreamEvent::Post(post) if post.text.starts_with("secret"))));
     assert!(home.iter().any(|event| matches!(event, StreamEvent::Deleted { .. })));
-    let direct = host.events(CAT, Scope::All, StreamKind::Direct, &since);
+    let direct = host.events(CAT, StreamKind::Direct, &since);
     assert_eq!(direct.into_iter().filter_map(StreamEvent::into_post).count(), 3);
 }
 
@@ -203,7 +187,7 @@ fn an_unrestricted_export_names_no_restricted_post() {
             let mut printed = String::new();
             let mut from = ExportCursor::default();
             loop {
-                let response = host.evaluate(operator_id(), scope, Query::Export(from, scope)).unwrap();
+                let response = host.evaluate(operator_id(), Query::Export(from, scope)).unwrap();
                 let QueryResponse::Exported { items, cursor, more, .. } = response else { panic!("{response:?}") };
                 printed.extend(items.iter().map(|item| format!("{:?}", (&item.request, &item.payload))));
                 if !more {
@@ -213,7 +197,7 @@ fn an_unrestricted_export_names_no_restricted_post() {
             }
         };
         let all = export(Scope::All);
-        let unrestricted = export(Scope::Unrestricted);
+        let unrestricted = export(Scope::Public);
         assert!(unrestricted.contains("in the open") && !unrestricted.contains("secret"), "{unrestricted}");
         for (post, _) in &restricted[..4] {
             let id = format!("{:?}", post.request);
@@ -249,7 +233,7 @@ fn a_restricted_post_does_not_move_an_outsiders_cursor() {
     let conversation = ConversationId::of([user(ANN), user(CAT)]);
     for of in [Timeline::Conversation(conversation), Timeline::Profile("ann".into()), Timeline::Public] {
         for since in [None, Some(VersionVector::new())] {
-            let query = build!(PostsQuery { before, since, ..PostsQuery::newest(of.clone(), 40) });
+            let query = PostsQuery { before, since, ..PostsQuery::newest(of.clone(), 40) };
             let QueryResponse::Posts { posts, cursor, .. } = host.response(DAN, Query::Posts(query)) else { panic!() };
             assert_eq!(cursor, host.store_state().vector, "{of:?}");
             assert!(posts.iter().all(|post| post.cursor == cursor), "{of:?}");

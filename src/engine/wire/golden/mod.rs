@@ -3,6 +3,7 @@
 //! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
 //! released and never changes: a new message gets a new version and a file of its own.
 
+mod previous;
 mod tagged;
 mod v10;
 mod v10_alerts;
@@ -28,6 +29,7 @@ mod v7;
 mod v8;
 mod v9;
 
+use gaggle_protocol::model::requests::response::PostView;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -42,12 +44,6 @@ use super::client::{
 use super::heartbeat::{Duty, Fitness, Heartbeat, HostRecord, HostView, Life, PrimaryStatus, ProcessRecord};
 use super::peer::{PeerHello, PeerMessage, ReceiverMessage, SenderMessage};
 use super::report::{Difference, DiskSpace, HeardHost, HostHealth, HostReport};
-use super::v1::read::{
-    Answer, FeedItem, LiveList, Notification, NotificationKind, PostDetails, PostList, Profile, Question, Related,
-    Relation, ShownPost,
-};
-use super::v1::setting::Setting;
-use super::v1::write::{Exported, Payload, Post, WriteOp};
 use super::{VERSION, Versions, frame};
 use crate::dispatch::admission::Accepted;
 use crate::replica::keys::Timestamp;
@@ -59,9 +55,6 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::{AckLevel, Role};
-use gaggle_protocol::model::requests::export::ExportCursor;
-use gaggle_protocol::model::requests::query::{ListPart, ReadOnes};
-use gaggle_protocol::model::users::account::Device;
 
 /// Checks that bytes decode to the message of a sample.
 type Reads = Box<dyn Fn(&[u8]) -> bool>;
@@ -219,89 +212,12 @@ fn heartbeats() -> Vec<Sample> {
     vec![sample("heartbeat", heartbeat), sample("hello", hello)]
 }
 
-/// A sample of every version 1 query.
-fn questions() -> Vec<Sample> {
-    let post = post().post_id();
-    let names = vec!["ann".to_owned()];
-    let timeline = |of| Question::Timeline { of, limit: 20, since: None, before: None, after: Some(Hlc(500)) };
-    let lists = vec![
-        PostList::Home,
-        PostList::By("ann".into()),
-        PostList::Everybody,
-        PostList::Hashtag("tag".into()),
-        PostList::Marked(Setting::Like),
-        PostList::Thread(post.clone()),
-        PostList::Search("hé".into()),
-        PostList::At(Hlc(500)),
-        PostList::Profile("ann".into()),
-        PostList::PinnedBy("ann".into()),
-        PostList::Versions(post),
-    ];
-    let others = [
-        Question::WhoAmI,
-        Question::List { part: ListPart::Users, after: String::new() },
-        Question::Profile(None),
-        Question::Devices,
-        Question::People { text: "an".into(), after: String::new() },
-        Question::Notifications { read: ReadOnes::LeftOut, before: None, limit: 20 },
-        Question::Profiles(names.clone()),
-        Question::Related { people: Related::Of(None, Setting::Join), before: Some(user()), limit: 20 },
-        Question::Relations(names),
-        Question::Own(Setting::Preferences),
-        Question::App(user()),
-        Question::Hashtags("ta".into()),
-        Question::FollowedTags,
-        Question::Totals,
-        Question::Export(ExportCursor { held: vector(), tables: None }),
-    ];
-    let name = |question: &Question| match question {
-        Question::WhoAmI => "WhoAmI",
-        Question::List { .. } => "List",
-        Question::Timeline { .. } => "Timeline",
-        Question::Profile(_) => "Profile",
-        Question::Devices => "Devices",
-        Question::People { .. } => "People",
-        Question::Notifications { .. } => "Notifications",
-        Question::Profiles(_) => "Profiles",
-        Question::Related { .. } => "Related",
-        Question::Relations(_) => "Relations",
-        Question::Own(_) => "Own",
-        Question::App(_) => "App",
-        Question::Hashtags(_) => "Hashtags",
-        Question::FollowedTags => "FollowedTags",
-        Question::Totals => "Totals",
-        Question::Export(_) => "Export",
-    };
-    let all = others.into_iter().chain(lists.into_iter().map(timeline));
-    all.map(|question| sample(&format!("question {}", name(&question)), question)).collect()
-}
-
 fn clients() -> Vec<Sample> {
-    let id = || "r1".parse().unwrap();
-    let write = |op, ack| RequestBody::Write { id: id(), op, ack };
-    let timestamp = Timestamp { hlc: Hlc(500), origin: origin() };
     let bodies = [
         ("Assign", RequestBody::Assign),
         ("Status", RequestBody::Status),
         ("Drain", RequestBody::Drain { process: process() }),
-        ("Write.Register", write(WriteOp::register("Ann".parse().unwrap()), None)),
-        ("Write.Join", write(WriteOp::join("bob"), Some(AckLevel::Host))),
-        ("Write.Leave", write(WriteOp::leave("bob"), Some(AckLevel::Peer))),
-        ("Write.Post", write(WriteOp::post("hé".parse().unwrap()), Some(AckLevel::All))),
-        ("Write.Revision", write(WriteOp::delete(post().post_id()), None)),
-        ("Import", RequestBody::Import { id: id(), op: WriteOp::join("bob") }),
-        ("WhoAmI", RequestBody::PROBE),
-        ("List", RequestBody::Ask(Question::List { part: ListPart::JoinedBy, after: "ann".into() })),
-        (
-            "Timeline",
-            RequestBody::Ask(Question::Timeline {
-                of: PostList::By("ann".into()),
-                limit: 20,
-                since: Some(vector()),
-                before: Some(timestamp),
-                after: None,
-            }),
-        ),
+        ("WhoAmI", crate::wire::previous::PROBE),
     ];
     let of = |(name, body)| {
         let frame = ClientFrame::Request(Request { number: 300, token: token(), key: None, body });
@@ -309,8 +225,6 @@ fn clients() -> Vec<Sample> {
     };
     let mut samples: Vec<Sample> = bodies.into_iter().map(of).collect();
     samples.push(sample("client Hello", ClientFrame::Hello { versions: Versions { oldest: 1, newest: 1 } }));
-    let follow = ClientFrame::Follow { list: LiveList::Hashtag("tag".into()).into(), token: token(), since: vector() };
-    samples.push(sample("client Follow", follow));
     samples
 }
 
@@ -348,77 +262,25 @@ fn assignment() -> Assignment {
     Assignment { director: Some(process()), hosts: vec![host] }
 }
 
-fn post() -> ShownPost {
+fn post() -> PostView {
     let timestamp = Timestamp { hlc: Hlc(500), origin: origin() };
     let id = "r1".parse().unwrap();
-    let author = "ann".into();
-    let text = "hé".into();
-    ShownPost { id, author, timestamp, seq: Seq(300), text, cursor: vector(), details: PostDetails::default() }
+    PostView { cursor: vector(), ..PostView::from_parts(id, "ann".into(), timestamp, Seq(300), "hé".into()) }
 }
 
 fn user() -> UserId {
     UserId([9; 16])
 }
 
-fn profile() -> Profile {
-    Profile {
-        user: user(),
-        name: "ann".into(),
-        display_name: "Ann".into(),
-        about: "hé".into(),
-        preferences: "{}".into(),
-        last_post: Some(Hlc(700)),
-        posts: 300,
-        joined: 4,
-        joined_by: 5,
-        since: Hlc(500),
-    }
-}
-
-fn like() -> Notification {
-    Notification { kind: NotificationKind::Like, by: "ann".into(), timestamp: post().timestamp, post: None }
-}
-
 fn answers() -> Vec<(&'static str, Result<Response, Refusal>)> {
     let name = "ann".to_owned();
-    let accepted = Accepted { entry: entry(300), hlc: Hlc(500), user: user(), name: name.clone() };
+    let accepted = Accepted { entry: entry(300), hlc: Hlc(500), user: user(), name };
     let written = Written { accepted, copies: 2, ack: AckLevel::Peer, host: host() };
-    let key = gaggle_base::id::PublicKey([8; 32]);
-    let who = Answer::WhoAmI { name: name.clone(), registered: "Ann".parse().unwrap(), key };
-    let names = Answer::Names { names: vec![name], next: Some("b".into()) };
-    let posts = Answer::Posts { posts: vec![post()], more: true, cursor: vector() };
-    let device = Device { key: user(), added: Hlc(500), name: "phone".into() };
-    let line = Exported {
-        at: Hlc(500),
-        user: user(),
-        name: "ann".into(),
-        key: Some(key),
-        request: "r1".parse().unwrap(),
-        payload: Payload::Post(Post::new("hé".parse().unwrap())),
-        about: String::new(),
-        cursor: ExportCursor { held: vector(), tables: None },
-    };
-    let exported = Answer::Exported { cursor: line.cursor.clone(), lines: vec![line], more: true };
-    let relation = Relation { user: user(), joined: true, joined_by: false, muted: true, blocked: false };
     vec![
         ("Assigned", Ok(Response::Assigned(assignment()))),
         ("Status", Ok(Response::Status(Box::new(status())))),
         ("Draining", Ok(Response::Draining)),
         ("Written", Ok(Response::Written(written))),
-        ("Answer.WhoAmI", Ok(Response::Answer(who))),
-        ("Answer.Names", Ok(Response::Answer(names))),
-        ("Answer.Posts", Ok(Response::Answer(posts))),
-        ("Answer.People", Ok(Response::Answer(Answer::People { people: vec![profile()], next: None }))),
-        ("Answer.Notifications", Ok(Response::Answer(Answer::Notifications { found: vec![like()], cursor: vector() }))),
-        (
-            "Answer.FirstNotifications",
-            Ok(Response::Answer(Answer::FirstNotifications { found: vec![like()], cursor: vector(), upto: Hlc(500) })),
-        ),
-        ("Answer.Devices", Ok(Response::Answer(Answer::Devices(vec![device])))),
-        ("Answer.Relations", Ok(Response::Answer(Answer::Relations(vec![relation])))),
-        ("Answer.Text", Ok(Response::Answer(Answer::Text("hé".into())))),
-        ("Answer.Totals", Ok(Response::Answer(Answer::Totals { people: 300, posts: 500 }))),
-        ("Answer.Exported", Ok(Response::Answer(exported))),
         ("Missing", Ok(Response::Missing { gaps: vec![(entry(1), entry(300))] })),
         ("Refused", Err(Refusal::new(ErrorCode::Busy, "soon"))),
     ]
@@ -435,24 +297,24 @@ fn servers() -> Vec<Sample> {
     samples.push(sample("server Hello", hello));
     samples.push(sample("server Assigned", ServerFrame::Assigned(assignment())));
     samples.push(sample("server Serving", ServerFrame::Serving { serving: true, epoch: Epoch(2) }));
-    let items = vec![
-        FeedItem::Post(post()),
-        FeedItem::Edited(post()),
-        FeedItem::Deleted { post: post().post_id(), made: Hlc(7), cursor: vector() },
-        FeedItem::Gone { made: Hlc(7), cursor: vector() },
-        FeedItem::Notification { notification: like(), cursor: vector() },
-    ];
-    let items = FeedFrame::Items { items, cursor: vector(), token: token() };
-    samples.push(sample("feed Items", items));
     samples.push(sample("feed Ended", FeedFrame::Ended(Refusal::new(ErrorCode::Behind, "ask"))));
     samples
 }
 
+fn recorded(file: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats").join(file)).unwrap()
+}
+
 /// Compares samples with a file of `tests/formats`, and reads each back.
 fn check(file: &str, samples: Vec<Sample>) {
-    let kept =
-        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/formats").join(file)).unwrap();
-    let before: BTreeSet<&str> = kept.lines().collect();
+    check_except(file, &[], samples);
+}
+
+/// The same without the lines that start with one of `retired`, whose messages this build does not create.
+fn check_except(file: &str, retired: &[&str], samples: Vec<Sample>) {
+    let kept = recorded(file);
+    let is_retired = |line: &str| retired.iter().any(|start| line.starts_with(start));
+    let before: BTreeSet<&str> = kept.lines().filter(|line| !is_retired(line)).collect();
     let now: BTreeSet<&str> = samples.iter().map(|sample| sample.line.as_str()).collect();
     let changed: Vec<&str> = before.symmetric_difference(&now).copied().collect();
     assert!(
@@ -468,14 +330,21 @@ fn check(file: &str, samples: Vec<Sample>) {
 
 #[test]
 fn every_message_encodes_to_its_golden_bytes_and_decodes_from_them() {
-    check("wire-1.txt", [peers(), heartbeats(), questions(), clients(), servers()].into_iter().flatten().collect());
+    let samples = [peers(), heartbeats(), clients(), servers()].into_iter().flatten().collect();
+    check_except("wire-1.txt", previous::EARLIER_PROTOCOL, samples);
 }
 
 #[test]
-fn a_build_capped_at_an_older_version_negotiates_that_version() {
-    let old = Versions::upto(0);
-    assert_eq!((old.common(Versions::OURS), Versions::OURS.common(old)), (Some(0), Some(0)));
-    assert!(old.knows(0) && !old.knows(1) && Versions::OURS.knows(VERSION));
+fn a_build_speaks_to_the_last_release_and_to_no_earlier_one() {
+    let released = |newest| Versions { oldest: 0, newest };
+    assert_eq!(Versions::OURS.common(released(VERSION - 1)), Some(VERSION - 1));
+    assert_eq!(released(VERSION - 1).common(Versions::OURS), Some(VERSION - 1));
+    assert_eq!(Versions::OURS.common(released(VERSION - 2)), None);
+    assert_eq!(released(VERSION - 2).common(Versions::OURS), None);
     assert_eq!(Versions::upto(u16::MAX), Versions::OURS);
     assert_eq!(Versions { oldest: VERSION + 1, newest: VERSION + 2 }.common(Versions::OURS), None);
+
+    let advice =
+        "release 0.1.16 cannot work with 0.1.18: upgrade to 0.1.17 first, or stop all hosts and upgrade them together";
+    assert_eq!([Versions::OURS.mismatch(released(16)), released(16).mismatch(Versions::OURS)], [advice; 2]);
 }

@@ -3,7 +3,6 @@
 use super::{Sample, check, origin, sample, token, user, vector};
 use crate::replica::keys::Timestamp;
 use crate::wire::client::{ClientFrame, FeedFrame, RequestBody, Response};
-use gaggle_base::build;
 use gaggle_base::id::{PostText, PublicKey, Seq, UserId};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
@@ -57,14 +56,14 @@ fn numbered<T>(name: &str, values: Vec<T>, sample_of: impl Fn(&str, T) -> Sample
 }
 
 fn operations() -> Vec<Operation> {
-    let post = build!(NewPost {
+    let post = NewPost {
         text: text(),
         reply_to: Some(post_id()),
         presentation: Some(presentation()),
         visibility: Some(Visibility::Private),
         to: vec![NAME.into()],
         ..NewPost::new(text())
-    });
+    };
     vec![
         Operation::register_with(NAME.parse().unwrap(), Some(text())),
         Operation::Post(post),
@@ -90,13 +89,11 @@ fn queries() -> Vec<Query> {
         .chain(named.map(|of| of(NAME.into())))
         .chain([Timeline::Thread, Timeline::Versions, Timeline::One].map(|of| of(post_id())))
         .chain([Timeline::Marked(Collection::Pin), Timeline::At(Hlc(400)), Timeline::Conversation(conversation())]);
-    let page = |of| {
-        build!(PostsQuery {
-            since: Some(vector()),
-            before: Some(timestamp()),
-            after: Some(Hlc(7)),
-            ..PostsQuery::from_parts(of, 20)
-        })
+    let page = |of| PostsQuery {
+        since: Some(vector()),
+        before: Some(timestamp()),
+        after: Some(Hlc(7)),
+        ..PostsQuery::newest(of, 20)
     };
     let related = [
         Related::Of(Some(NAME.into()), Collection::Follow),
@@ -105,14 +102,14 @@ fn queries() -> Vec<Query> {
         Related::FollowRequests,
     ];
     let mut queries: Vec<Query> = timelines.map(page).map(Query::Posts).collect();
-    queries.extend(related.map(|accounts| Query::new_related(accounts, Some(user()), 20)));
+    queries.extend(related.map(|accounts| Query::Related { accounts, before: Some(user()), limit: 20 }));
     queries.extend([
         Query::WhoAmI,
-        Query::new_names(ListPart::JoinedBy, NAME.into()),
+        Query::Names { part: ListPart::JoinedBy, after: NAME.into() },
         Query::Profile(Some(NAME.into())),
         Query::Devices,
-        Query::new_search_accounts("a".into(), NAME.into()),
-        Query::new_notifications(ReadOnes::LeftOut, Some(timestamp()), 20),
+        Query::SearchAccounts { text: "a".into(), after: NAME.into() },
+        Query::Notifications { read: ReadOnes::LeftOut, before: Some(timestamp()), limit: 20 },
         Query::Profiles(vec![NAME.into()]),
         Query::Relationships(vec![NAME.into()]),
         Query::Record(Collection::About, RecordKey::Own),
@@ -121,14 +118,14 @@ fn queries() -> Vec<Query> {
         Query::FollowedTags,
         Query::Totals,
         Query::Export(ExportCursor::default(), Scope::All),
-        Query::new_conversations(Some(Hlc(400)), 20),
+        Query::Conversations { before: Some(Hlc(400)), limit: 20 },
         Query::Conversation(conversation()),
     ]);
     queries
 }
 
 pub(super) fn post_view() -> PostView {
-    let details = build!(PostDetails {
+    let details = PostDetails {
         annotations: None,
         user: user(),
         created: Hlc(400),
@@ -146,29 +143,29 @@ pub(super) fn post_view() -> PostView {
         recipient_names: vec!["cat".into()],
         attachments: None,
         ..PostDetails::default()
-    });
+    };
     let id = post_id().request;
     let author = NAME.into();
     let text = "hé".into();
-    build!(PostView { cursor: vector(), details, ..PostView::from_parts(id, author, timestamp(), Seq(300), text) })
+    PostView { cursor: vector(), details, ..PostView::from_parts(id, author, timestamp(), Seq(300), text) }
 }
 
 pub(super) fn notification() -> Notification {
     let kind = NotificationKind::FollowRequest;
-    build!(Notification { post: Some(post_view()), ..Notification::from_parts(kind, NAME.into(), timestamp()) })
+    Notification { post: Some(post_view()), ..Notification::from_parts(kind, NAME.into(), timestamp()) }
 }
 
 fn restricted_post() -> Payload {
-    let extension = build!(PostExtension { restriction: Some(restriction()), ..PostExtension::default() });
-    Payload::Post(build!(Post {
+    let extension = PostExtension { restriction: Some(restriction()), ..PostExtension::default() };
+    Payload::Post(Post {
         reply_to: Some(post_id()),
         presentation: Some(presentation()),
         ..Post::from_parts(text(), extension)
-    }))
+    })
 }
 
 fn responses() -> Vec<QueryResponse> {
-    let profile = build!(Profile {
+    let profile = Profile {
         user: user(),
         name: NAME.into(),
         display_name: "Ann".into(),
@@ -194,10 +191,10 @@ fn responses() -> Vec<QueryResponse> {
         date: None,
         remote: None,
         ..Profile::default()
-    });
+    };
     let outgoing = FollowState::Requested;
     let incoming = FollowState::Following;
-    let item = build!(ExportItem {
+    let item = ExportItem {
         key: Some(PublicKey([1; 32])),
         about: "bob".into(),
         restricted: Some(Visibility::Direct),
@@ -207,18 +204,18 @@ fn responses() -> Vec<QueryResponse> {
             NAME.into(),
             post_id().request,
             restricted_post(),
-            ExportCursor::default()
+            ExportCursor::default(),
         )
-    });
-    let conversation = build!(Conversation { unread: true, ..Conversation::from_parts(conversation(), post_view()) });
+    };
+    let conversation = Conversation { unread: true, ..Conversation::from_parts(conversation(), post_view()) };
     vec![
-        QueryResponse::new_who_am_i(NAME.into(), NAME.parse().unwrap(), PublicKey([1; 32])),
-        QueryResponse::new_names(vec![NAME.into()], Some(NAME.into())),
+        QueryResponse::WhoAmI { name: NAME.into(), registered: NAME.parse().unwrap(), key: PublicKey([1; 32]) },
+        QueryResponse::Names { names: vec![NAME.into()], next: Some(NAME.into()) },
         QueryResponse::new_posts(vec![post_view()], true, vector()),
-        QueryResponse::new_profiles(vec![profile], Some(NAME.into())),
+        QueryResponse::Profiles { profiles: vec![profile], next: Some(NAME.into()) },
         QueryResponse::new_notifications(vec![notification()], vector(), Some(Hlc(7))),
         QueryResponse::Devices(Vec::new()),
-        QueryResponse::Relationships(vec![build!(Relationship {
+        QueryResponse::Relationships(vec![Relationship {
             user: user(),
             outgoing,
             incoming,
@@ -226,12 +223,12 @@ fn responses() -> Vec<QueryResponse> {
             blocked: false,
             suspended: None,
             ..Relationship::default()
-        })]),
+        }]),
         QueryResponse::Value(Value::Text(text())),
-        QueryResponse::new_totals(300, 500),
-        QueryResponse::new_exported(vec![item], ExportCursor::default(), true),
-        QueryResponse::new_only_hidden(Hlc(400)),
-        QueryResponse::new_conversations(vec![conversation], Some(Hlc(7))),
+        QueryResponse::Totals { accounts: 300, posts: 500 },
+        QueryResponse::Exported { items: vec![item], cursor: ExportCursor::default(), more: true },
+        QueryResponse::OnlyHidden { upto: Hlc(400) },
+        QueryResponse::Conversations { found: vec![conversation], next: Some(Hlc(7)) },
     ]
 }
 
@@ -250,9 +247,9 @@ fn streams() -> Vec<Sample> {
     let events = vec![
         StreamEvent::Post(post_view()),
         StreamEvent::Edited(post_view()),
-        StreamEvent::new_deleted(post_id(), Hlc(7), vector()),
-        StreamEvent::new_gone(Hlc(7), vector()),
-        StreamEvent::new_notification(notification(), vector()),
+        StreamEvent::Deleted { post: post_id(), created: Hlc(7), cursor: vector() },
+        StreamEvent::Gone { created: Hlc(7), cursor: vector() },
+        StreamEvent::Notification { notification: notification(), cursor: vector() },
     ];
     samples.push(sample("Events", FeedFrame::Events { events, cursor: vector(), token: token() }));
     samples
@@ -263,7 +260,7 @@ fn every_tagged_message_has_its_golden_bytes_and_is_read_from_them() {
     let id = || post_id().request;
     let execute = |op| RequestBody::Execute { id: id(), op, ack: Some(AckLevel::All) };
     let value = Value::of(&Marker { upto: Hlc(400) });
-    let marker = Record::from_parts(Collection::ConversationRead, RecordKey::Id(user()), value);
+    let marker = Record { collection: Collection::ConversationRead, key: RecordKey::Id(user()), value };
     let samples = [
         numbered("Execute", operations(), |name, op| sample(name, execute(op))),
         vec![sample("Replay", RequestBody::Replay { id: id(), op: Operation::post(text()) })],

@@ -9,7 +9,6 @@ use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span, SpanHash
 use crate::wire::files::{FileRequest, FileResponse, Replica};
 use crate::wire::peer::PeerMessage;
 use crate::wire::repair::{Handover, RepairMessage};
-use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::posts::exclusion::{Exclusion, ExclusionKind, ExclusionNode};
@@ -62,15 +61,9 @@ fn version_10_messages_have_their_golden_bytes() {
             Value::of(&FileResponse::Replica(Replica { held: vector(), is_intact: true, is_unfilled: None })),
         ),
         sample("Task.SuspendTwin", Value::of(&Task::SuspendTwin(user()))),
-        sample(
-            "Change.audience",
-            build!(Change { restriction: Some(Box::new(Restriction::NOBODY)), ..Change::default() }),
-        ),
-        sample("Change.exclusions", build!(Change { exclusions: Some(user()), ..Change::default() })),
-        sample(
-            "Audience.exclusions",
-            Value::of(&build!(Restriction { exclusions: Some(user()), ..Restriction::NOBODY })),
-        ),
+        sample("Change.audience", Change { restriction: Some(Box::new(Restriction::NOBODY)), ..Change::default() }),
+        sample("Change.exclusions", Change { exclusions: Some(user()), ..Change::default() }),
+        sample("Audience.exclusions", Value::of(&Restriction { exclusions: Some(user()), ..Restriction::NOBODY })),
         sample("Exclusions", (Collection::Exclusions, Value::of(&exclusion_node()))),
         sample("Query.Calendar", Value::of(&Query::Calendar)),
         sample("Collections", collections),

@@ -2,8 +2,6 @@
 
 use super::tagged::{notification, post_id};
 use super::{check, sample, user};
-use gaggle_base::build;
-use gaggle_base::limits::VERSION_10;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::{MediaFiles, MediaId};
@@ -19,22 +17,19 @@ fn sanctions_and_preview_pictures_have_their_golden_bytes() {
     let warning = |sanction| Warning { account: user(), sanction, text: "t".into() };
     let kind = NotificationKind::Warning;
     let silence = Some(Box::new(warning(Sanction::Silence)));
-    let image = Some(Attachment::new(MediaFiles::from_parts(MediaId::new([1; 16]), None, None)));
-    let value = Value::of(&build!(LinkPreview { image, ..LinkPreview::default() }));
-    let preview: Record = Record::from_parts(Collection::LinkPreview, RecordKey::Post(post_id()), value);
-    assert_eq!(preview.since(), VERSION_10);
+    let image = Some(Attachment::new(MediaFiles { id: MediaId::new([1; 16]), original: None, preview: None }));
+    let value = Value::of(&LinkPreview { image, ..LinkPreview::default() });
+    let preview: Record = Record { collection: Collection::LinkPreview, key: RecordKey::Post(post_id()), value };
+    assert_eq!(preview.since(), 10);
     let samples = vec![
         sample("Collections", [Collection::Silence, Collection::Warning, Collection::DeletionOrder]),
         sample("Warning", Value::of(&warning(Sanction::None))),
         sample(
             "Notification.warning",
-            Value::of(&build!(Notification { kind, warning: silence, post: None, ..notification() })),
+            Value::of(&Notification { kind, warning: silence, post: None, ..notification() }),
         ),
-        sample("Profile.silenced", Value::of(&build!(Profile { silenced: Some(true), ..Profile::default() }))),
-        sample(
-            "AccountFilter",
-            Value::of(&build!(AccountFilter { is_silenced: Some(true), ..AccountFilter::default() })),
-        ),
+        sample("Profile.silenced", Value::of(&Profile { silenced: Some(true), ..Profile::default() })),
+        sample("AccountFilter", Value::of(&AccountFilter { is_silenced: Some(true), ..AccountFilter::default() })),
         sample("PersonalQuery.Inviter", Value::of(&PersonalQuery::Inviter)),
         sample("LinkPreview.image", preview),
     ];

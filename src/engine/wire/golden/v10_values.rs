@@ -5,7 +5,6 @@ use super::{Sample, host, process, sample, user};
 use crate::replica::payload::{Payload as _, Scope};
 use crate::wire::events::{Event, EventExchange, EventKind, Recorded};
 use crate::wire::files::{FileRequest, FileResponse};
-use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::cluster::calendar::{Calendar, Correction, PostDates};
@@ -62,9 +61,9 @@ pub(super) fn dates() -> Vec<Sample> {
     let date = Some(Wall(7));
     let mut post = post_view();
     post.details.dates = Some(Box::new(PostDates { created: date, edited: Some(Wall(8)), listed: Some(Wall(9)) }));
-    let delete = Revision::from_parts(post_id(), Change::default());
+    let delete = Revision { post: post_id(), change: Change::default() };
     let dated = Dated::from_parts(Hlc(400), DatedWrite::Revision(delete.clone()));
-    let item = build!(ExportItem {
+    let item = ExportItem {
         post_created: date,
         about: String::new(),
         ..ExportItem::from_parts(
@@ -73,14 +72,14 @@ pub(super) fn dates() -> Vec<Sample> {
             "ann".into(),
             post_id().request,
             Payload::Revision(delete),
-            ExportCursor::default()
+            ExportCursor::default(),
         )
-    });
+    };
     vec![
         value("PostView.dates", &post),
-        value("Notification.date", &build!(Notification { date, post: None, ..notification() })),
-        value("Profile.date", &build!(Profile { date, ..Profile::default() })),
-        value("Dated.post_created", &build!(Dated { post_created: date, ..dated })),
+        value("Notification.date", &Notification { date, post: None, ..notification() }),
+        value("Profile.date", &Profile { date, ..Profile::default() }),
+        value("Dated.post_created", &Dated { post_created: date, ..dated }),
         value("ExportItem.post_created", &item),
     ]
 }

@@ -4,7 +4,6 @@ use minicbor::{Decode, Encode};
 
 use super::tagged::{post_id, text};
 use super::{Sample, check, entry, sample, user};
-use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
@@ -84,7 +83,7 @@ fn profile() -> Profile {
         suspended: None,
         migration: migration(),
     };
-    build!(Profile { remote: Some(Box::new(remote)), ..Profile::default() })
+    Profile { remote: Some(Box::new(remote)), ..Profile::default() }
 }
 
 fn outgoing() -> Outgoing {
@@ -101,7 +100,7 @@ fn tally() -> RemoteTally {
 fn posts() -> Vec<Sample> {
     let federated = Federated { mentions: vec![user()], remote: Some(remote_post()), fetched: Some(Wall(6)) };
     let federated = Some(Box::new(federated));
-    let extension = build!(PostExtension { federated: federated.clone(), ..PostExtension::default() });
+    let extension = PostExtension { federated: federated.clone(), ..PostExtension::default() };
     let media = RemoteMedia {
         url: "m".into(),
         kind: "image".into(),
@@ -128,13 +127,10 @@ fn posts() -> Vec<Sample> {
         ..FederatedView::default()
     };
     vec![
-        value(
-            "NewPost",
-            build!(NewPost { local_only: Some(true), federated: federated.clone(), ..NewPost::new(text()) }),
-        ),
+        value("NewPost", NewPost { local_only: Some(true), federated: federated.clone(), ..NewPost::new(text()) }),
         sample("Post", Payload::Post(Post::from_parts(text(), extension))),
-        sample("Change", build!(Change { text: Some(text()), federated, ..Change::default() })),
-        value("PostDetails", build!(PostDetails { federated: Some(Box::new(view)), ..PostDetails::default() })),
+        sample("Change", Change { text: Some(text()), federated, ..Change::default() }),
+        value("PostDetails", PostDetails { federated: Some(Box::new(view)), ..PostDetails::default() }),
         value("Body.split", split),
         sample("Register", Payload::Register(Register { key: remote_key("u"), name: "ann".parse().unwrap() })),
         sample("Uris", (account_uri("b", user()), post_uri("b", &post_id()))),

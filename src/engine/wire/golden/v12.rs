@@ -3,7 +3,6 @@
 use super::{check, host, sample};
 use crate::replica::payload::{EntrySet, Payload as _, Scope};
 use gaggle_base::id::Origin;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Payload;
 
@@ -11,7 +10,7 @@ use gaggle_protocol::model::payload::Payload;
 fn version_12_has_its_golden_bytes() {
     let origin = Origin { host: host(), incarnation: 1 };
     let scope = Scope::Entries(EntrySet { origin, block: 2, newest: Hlc(400), bits: vec![5, 0, 128] });
-    assert_eq!(Payload::cutoff(&scope).since(), limits::VERSION_12);
+    assert_eq!(Payload::cutoff(&scope).since(), 12);
     check(
         "wire-12.txt",
         vec![sample("Cutoff.Entries", Payload::cutoff(&scope)), sample("Cutoff.Entries.owner", scope.owner())],

@@ -4,7 +4,6 @@ use super::{check, host, process, sample};
 use crate::wire::client::{ClientFrame, Request, RequestBody, Response};
 use crate::wire::health::ProcessReport;
 use crate::wire::peer::PeerMessage;
-use gaggle_base::build;
 use gaggle_base::id::{Origin, RequestId, Seq, SessionToken, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
@@ -22,21 +21,12 @@ fn version_13_has_its_golden_bytes() {
     let body =
         RequestBody::Perform { id: id.clone(), command: Command::from(Action::CheckpointInbox(Hlc(5))), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
-    let terms = build!(ActTerms {
-        not_after: Some(Wall(400)),
-        is_keyed: true,
-        attempt: Attempt::Resend,
-        ..ActTerms::default()
-    });
+    let terms =
+        ActTerms { not_after: Some(Wall(400)), is_keyed: true, attempt: Attempt::Resend, ..ActTerms::default() };
     let query = |query| RequestBody::Query(Query::Personal(query));
     let held = [(Origin { host: host(), incarnation: 1 }, Seq(2))].into_iter().collect();
-    let state = build!(InboxState {
-        newest: Hlc(1),
-        needs_checkpoint: true,
-        stable: Hlc(2),
-        cleared: Hlc(3),
-        ..InboxState::default()
-    });
+    let state =
+        InboxState { newest: Hlc(1), needs_checkpoint: true, stable: Hlc(2), cleared: Hlc(3), ..InboxState::default() };
     let collections = [
         Collection::PostAttempt,
         Collection::InboxCheckpoint,
@@ -64,7 +54,7 @@ fn version_13_has_its_golden_bytes() {
 fn a_report_with_its_version_and_ipv6_address_has_its_golden_bytes() {
     let version = Some("0.1.0+a".to_owned());
     let ipv6 = "2001:db8::1".parse().ok();
-    let report = build!(ProcessReport { version, ipv6, ..ProcessReport::from_parts(process()) });
+    let report = ProcessReport { version, ipv6, ..ProcessReport::from_parts(process()) };
     check("wire-13-reports.txt", vec![sample("ProcessReports", PeerMessage::ProcessReports(vec![report]))]);
 }
 
@@ -72,7 +62,7 @@ fn a_report_with_its_version_and_ipv6_address_has_its_golden_bytes() {
 fn the_first_page_of_an_inbox_has_its_golden_bytes() {
     let mut page = QueryResponse::new_notifications(Vec::new(), Default::default(), None);
     if let QueryResponse::Notifications { inbox, .. } = &mut page {
-        *inbox = Some(build!(InboxState { newest: Hlc(1), ..InboxState::default() }));
+        *inbox = Some(InboxState { newest: Hlc(1), ..InboxState::default() });
     }
     check("wire-13-inbox.txt", vec![sample("Response.InboxPage", Response::Queried(page))]);
 }

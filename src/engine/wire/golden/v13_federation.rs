@@ -1,7 +1,6 @@
 //! Golden bytes of what version 13 adds to federation: consent, counts, relays and the return of accounts.
 
 use super::{Sample, check, sample};
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
@@ -79,8 +78,7 @@ fn responses() -> Vec<Sample> {
         verified_links: links.clone(),
     });
     let remote = Some(Box::new(RemoteProfile { username: some("N"), details, ..RemoteProfile::default() }));
-    let profile =
-        build!(Profile { remote, moved: Some(Box::default()), verified_links: Some(links), ..Profile::default() });
+    let profile = Profile { remote, moved: Some(Box::default()), verified_links: Some(links), ..Profile::default() };
     let state = AccountState {
         profile,
         registration: Registration(super::entry(3), Hlc(4)),

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::{check, host, sample};
 use crate::wire::client::{ClientFrame, Request, RequestBody};
-use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::{EntryId, Origin, RequestId, Seq, SessionToken};
 use gaggle_base::time::{Hlc, Wall};
@@ -19,13 +18,13 @@ fn version_14_has_its_golden_bytes() {
     let body = RequestBody::Execute { id: id.clone(), op: Operation::follow("bob"), ack: None };
     let request = Request { number: 1, token: SessionToken::default(), key: None, body };
     let upto = EntryId { origin: Origin { host: host(), incarnation: 1 }, seq: Seq(2) };
-    let terms = build!(ActTerms {
+    let terms = ActTerms {
         sent_at: Some(Wall(300)),
         acted_at: Some(Wall(200)),
         follows: Some(Predecessors { from: Hlc(5), upto }),
         key_lifetime: Some(Duration::from_secs(3_600)),
         ..ActTerms::default()
-    });
+    };
     let samples = vec![
         sample("ClientFrame.Act", ClientFrame::Act(request, terms)),
         sample("Query.RequestDate", RequestBody::Query(Query::Personal(PersonalQuery::RequestDate(id)))),

@@ -3,7 +3,6 @@
 use super::tagged::post_id;
 use super::{check, entry, sample, user};
 use crate::replica::entry::{Entry, encode};
-use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
@@ -36,14 +35,14 @@ fn late_acts_and_the_dates_of_remote_edits_have_their_golden_bytes() {
         user: user(),
         request: post_id().request,
         after: VersionVector::new(),
-        payload: Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On)),
+        payload: Payload::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On }),
         backdated: Some(Hlc(400)),
         is_late_act: true,
     };
     let view = FederatedView { unasked_quote: Some("q".into()), updated: Some(Wall(2)), ..FederatedView::default() };
     let samples = vec![
         sample("Entry.late", encode(&late).unwrap()),
-        sample("ActTerms", Value::of(&build!(ActTerms { effect_at: Some(Wall(1)), ..ActTerms::default() }))),
+        sample("ActTerms", Value::of(&ActTerms { effect_at: Some(Wall(1)), ..ActTerms::default() })),
         sample("FederatedView", Value::of(&view)),
     ];
     check("wire-17-acts.txt", samples);
@@ -51,15 +50,18 @@ fn late_acts_and_the_dates_of_remote_edits_have_their_golden_bytes() {
 
 #[test]
 fn animations_and_the_time_of_a_read_have_their_golden_bytes() {
-    let files = MediaFiles::from_parts(MediaId::new([1; 16]), None, None);
-    let loops: Record = Record::from_parts(Collection::Loops, RecordKey::Post(post_id()), Value::of(&vec![user()]));
+    let files = MediaFiles { id: MediaId::new([1; 16]), original: None, preview: None };
+    let loops: Record =
+        Record { collection: Collection::Loops, key: RecordKey::Post(post_id()), value: Value::of(&vec![user()]) };
     let samples = vec![
-        sample("Attachment", Value::of(&build!(Attachment { is_loop: Some(true), ..Attachment::new(files) }))),
+        sample("Attachment", Value::of(&Attachment { is_loop: Some(true), ..Attachment::new(files) })),
         sample("Record.loops", loops),
         sample("Task.find_loops", Value::of(&Task::FindLoops(post_id(), Hlc(3)))),
-        sample("ActTerms", Value::of(&build!(ActTerms { read_at: Some(Wall(2)), ..ActTerms::default() }))),
     ];
-    check("wire-17-loops.txt", samples);
+    // The last release sends a field that this one skips.
+    let sent = gaggle_protocol::model::tagged::decode::<ActTerms>(&super::unhex("a301f40200094102"));
+    assert_eq!(sent.ok(), Some(ActTerms::default()));
+    super::check_except("wire-17-loops.txt", &["ActTerms"], samples);
 }
 
 #[test]
@@ -67,23 +69,16 @@ fn markdown_and_the_narrow_audiences_have_their_golden_bytes() {
     let (text, markup) = Markup::render(&"**@a** [b](https://c.example/)".parse().unwrap());
     let yes = Some(true);
     let syntax = Some(Syntax::LongNames);
-    let extension =
-        build!(PostExtension { markup: markup.clone(), members_only: yes, syntax, ..PostExtension::default() });
-    let change = build!(Change { is_markdown: yes, markup: markup.clone(), members_only: yes, ..Change::default() });
+    let extension = PostExtension { markup: markup.clone(), members_only: yes, syntax, ..PostExtension::default() };
+    let change = Change { is_markdown: yes, markup: markup.clone(), members_only: yes, ..Change::default() };
     let web_visibility = Some(WebVisibility::None);
     let samples = vec![
-        sample(
-            "NewPost",
-            Value::of(&build!(NewPost { is_markdown: yes, members_only: yes, ..NewPost::new(text.clone()) })),
-        ),
+        sample("NewPost", Value::of(&NewPost { is_markdown: yes, members_only: yes, ..NewPost::new(text.clone()) })),
         sample("Post", Payload::Post(Post::from_parts(text, extension))),
         sample("Change", Value::of(&change)),
-        sample("PostDetails", Value::of(&build!(PostDetails { markup, members_only: yes, ..PostDetails::default() }))),
-        sample(
-            "Profile",
-            Value::of(&build!(Profile { noindex: yes, web_visibility, disabled: yes, ..Profile::default() })),
-        ),
-        sample("AccountFilter", Value::of(&build!(AccountFilter { is_disabled: yes, ..AccountFilter::default() }))),
+        sample("PostDetails", Value::of(&PostDetails { markup, members_only: yes, ..PostDetails::default() })),
+        sample("Profile", Value::of(&Profile { noindex: yes, web_visibility, disabled: yes, ..Profile::default() })),
+        sample("AccountFilter", Value::of(&AccountFilter { is_disabled: yes, ..AccountFilter::default() })),
         sample("Collections", [Collection::WebVisibility, Collection::NoIndex, Collection::Disabled]),
         sample(
             "FederationSite",
@@ -110,8 +105,8 @@ fn a_takeover_has_its_golden_bytes() {
         ),
         sample("FormerKey", Value::of(&FormerKey { key: vec![1, 2] })),
         sample("Totp", Value::of(&Totp { secret: vec![1], former_codes: Some(vec!["h".into()]) })),
-        sample("NewPost", Value::of(&build!(NewPost { former, ..NewPost::new("a".parse().unwrap()) }))),
-        sample("PostExtension", Value::of(&build!(PostExtension { former, ..PostExtension::default() }))),
+        sample("NewPost", Value::of(&NewPost { former, ..NewPost::new("a".parse().unwrap()) })),
+        sample("PostExtension", Value::of(&PostExtension { former, ..PostExtension::default() })),
         sample("Aliases", Value::of(&FederationQuery::Aliases(vec![user()]))),
         sample("Collections", [Collection::FormerAccount, Collection::FormerKey, Collection::Alias]),
         // Stored records have these hashes as their keys.
@@ -136,7 +131,7 @@ fn the_passes_of_a_takeover_have_their_golden_bytes() {
         sample("Takeover", Value::of(&takeover)),
         sample("Import", batch(FormerBatch::Import(vec![request]))),
         sample("Erase", batch(FormerBatch::Erase(vec![(user(), id)], VersionVector::new()))),
-        sample("Outcome", Value::of(&build!(Outcome { rejected, ..Outcome::default() }))),
+        sample("Outcome", Value::of(&Outcome { rejected, ..Outcome::default() })),
     ];
     check("wire-17-passes.txt", samples);
 }

@@ -5,7 +5,6 @@ use super::{check, sample};
 use crate::replica::cutoff;
 use crate::replica::payload::Payload as _;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{ActorDraft, DomainRule, Severity};
 use gaggle_protocol::model::job::Task;
@@ -24,7 +23,11 @@ use gaggle_protocol::model::users::preferences::WebVisibility;
 fn audiences_have_their_golden_bytes() {
     let post = || PostRef::Permanent(post_id());
     let yes = Some(true);
-    let follow = DatedWrite::Record(Record::from_parts(Collection::Follow, RecordKey::Account("a".into()), Value::On));
+    let follow = DatedWrite::Record(Record {
+        collection: Collection::Follow,
+        key: RecordKey::Account("a".into()),
+        value: Value::On,
+    });
     let actor = ActorDraft {
         actor: RemoteActor::default(),
         display_name: None,
@@ -36,8 +39,8 @@ fn audiences_have_their_golden_bytes() {
         sample("Boost", Value::of(&Action::Boost(post(), Scope::All, Some(Visibility::Private)))),
         sample("Share", Value::of(&Action::Share(post(), Scope::All))),
         sample("OwnBoost", Value::of(&Timeline::OwnBoost(post_id()))),
-        sample("PostDetails", Value::of(&build!(PostDetails { stays_on_site: yes, ..PostDetails::default() }))),
-        sample("Dated", Value::of(&build!(Dated { is_pending: yes, ..Dated::from_parts(Hlc(1), follow) }))),
+        sample("PostDetails", Value::of(&PostDetails { stays_on_site: yes, ..PostDetails::default() })),
+        sample("Dated", Value::of(&Dated { is_pending: yes, ..Dated::from_parts(Hlc(1), follow) })),
         sample("ActorDraft", Value::of(&actor)),
     ];
     check("wire-18-audiences.txt", samples);
@@ -48,7 +51,7 @@ fn ended_records_and_late_updates_have_their_golden_bytes() {
     let PostId { author, request } = post_id();
     let mut samples = Vec::new();
     for (name, scope) in [("User", cutoff::Scope::User(author)), ("Request", cutoff::Scope::Request(author, request))] {
-        assert_eq!(Payload::cutoff(&scope).since(), limits::VERSION_18);
+        assert_eq!(Payload::cutoff(&scope).since(), 18);
         samples.push(sample(&format!("Cutoff.{name}"), Payload::cutoff(&scope)));
         samples.push(sample(&format!("Cutoff.{name}.owner"), scope.owner()));
     }
@@ -69,7 +72,7 @@ fn ended_records_and_late_updates_have_their_golden_bytes() {
         sample("RemoteTally", Value::of(&RemoteTally { ends: date, ..RemoteTally::default() })),
         sample("RemoteProfile", Value::of(&RemoteProfile { updated: date, ..RemoteProfile::default() })),
         sample("FederatedView", Value::of(&FederatedView { fetched: date, ..FederatedView::default() })),
-        sample("Relationship", Value::of(&build!(Relationship { blocked_by: yes, ..Relationship::default() }))),
+        sample("Relationship", Value::of(&Relationship { blocked_by: yes, ..Relationship::default() })),
         sample("DomainRule", Value::of(&rule)),
     ]);
     check("wire-18-endings.txt", samples);

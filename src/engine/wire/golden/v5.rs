@@ -4,7 +4,6 @@ use super::{Sample, check, host, process, sample, status, user};
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus, Gauge, ProcessReport};
 use crate::wire::peer::PeerMessage;
-use gaggle_base::build;
 use gaggle_base::id::PublicKey;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::cluster::acme;
@@ -17,13 +16,14 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The entry that writes one of the cluster's own records.
 fn record<T: OperatorRecord>(value: &T) -> Sample {
-    let record = Record::from_parts(T::COLLECTION, RecordKey::Id(user()), Value::of(value));
+    let record = Record { collection: T::COLLECTION, key: RecordKey::Id(user()), value: Value::of(value) };
     sample(&format!("Record.{:?}", T::COLLECTION), Payload::Record(record))
 }
 
 fn cluster_records() -> Vec<Sample> {
     let issuer = acme::Issuer { der: vec![1, 2] };
-    let page = QueryResponse::new_cluster_records(vec![(user(), Hlc(400), Value::of(&issuer))], Some(user()));
+    let page =
+        QueryResponse::ClusterRecords { found: vec![(user(), Hlc(400), Value::of(&issuer))], next: Some(user()) };
     vec![
         sample("Query.ClusterRecords", RequestBody::Query(Query::ClusterRecords(Collection::AcmeIssuer, Some(user())))),
         sample("Queried.ClusterRecords", Response::Queried(page)),
@@ -51,33 +51,33 @@ fn membership() -> Vec<Sample> {
 fn health() -> Vec<Sample> {
     let problem = Some(Alarm::new("code", "problem", "next"));
     let certificate_expires = Some(500);
-    let report = build!(ProcessReport {
-        gateway: Some(build!(GatewayReport {
+    let report = ProcessReport {
+        gateway: Some(GatewayReport {
             problem: problem.clone(),
             is_listening: true,
             connections: 3,
             certificate_expires,
             ..GatewayReport::default()
-        })),
+        }),
         alarms: problem.iter().cloned().collect(),
-        gauges: vec![Gauge::from_parts("bytes".into(), 300)],
+        gauges: vec![Gauge { name: "bytes".into(), value: 300 }],
         floating_clients: vec![([192, 0, 2, 1], 50_000).into()],
         ..ProcessReport::from_parts(process())
-    });
-    let gateway = build!(GatewayStatus {
+    };
+    let gateway = GatewayStatus {
         problem,
         is_listening: true,
         certificate_expires,
         ..GatewayStatus::from_parts(process(), host(), 3)
-    });
-    let health = build!(ClusterHealth {
+    };
+    let health = ClusterHealth {
         alarms: Vec::new(),
         gateways: vec![gateway],
         processes: vec![report.clone()],
         hosts_up: vec![host()],
         starting: None,
         ..ClusterHealth::default()
-    });
+    };
     vec![
         sample("ProcessReports", PeerMessage::ProcessReports(vec![report])),
         sample("Request.Health", RequestBody::Health),

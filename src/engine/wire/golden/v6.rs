@@ -4,7 +4,6 @@ use super::tagged::{post_id, post_view, text};
 use super::{Sample, check, host, sample, user, vector};
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::files::{Consent, Content, Copies, FileRequest, FileResponse, Proposal};
-use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::attachment::{Attachment, Processing};
@@ -21,27 +20,22 @@ use gaggle_protocol::model::text::Syntax;
 use gaggle_protocol::model::users::account::{Profile, Relationship};
 
 fn lists_and_tokens() -> Vec<Sample> {
-    let range = build!(TimeRange {
-        before: Some(Hlc(500)),
-        after: Some(Hlc(400)),
-        from_oldest: true,
-        limit: 20,
-        ..TimeRange::ALL
-    });
+    let range =
+        TimeRange { before: Some(Hlc(500)), after: Some(Hlc(400)), from_oldest: true, limit: 20, ..TimeRange::ALL };
     let query = |name, query| sample(name, RequestBody::Query(query));
     let response = |name, response| sample(name, Response::Queried(response));
     let record = |collection: Collection, key| {
-        let record = Record::from_parts(collection, key, Value::Text(text()));
+        let record = Record { collection, key, value: Value::Text(text()) };
         sample(&format!("Record.{collection:?}"), Payload::Record(record))
     };
     let familiar = Related::FamiliarFollowers("ann".into());
-    let suspended = build!(Relationship { suspended: Some(true), ..Relationship::default() });
+    let suspended = Relationship { suspended: Some(true), ..Relationship::default() };
     let mut boost = post_view();
     boost.details.boost_visibility = "unlisted".parse().ok();
     vec![
         query("Query.RelatedByTime", Query::RelatedByTime(familiar, range, Some("bob".into()))),
         query("Query.FollowedTagsByTime", Query::FollowedTagsByTime(range)),
-        query("Query.Directory", Query::new_directory(DirectoryOrder::New, 40, 20)),
+        query("Query.Directory", Query::Directory { order: DirectoryOrder::New, offset: 40, limit: 20 }),
         query("Query.AppToken", Query::AppToken(user())),
         response("Queried.DatedProfiles", QueryResponse::DatedProfiles(vec![(Hlc(400), Profile::default())])),
         response("Queried.DatedTags", QueryResponse::DatedTags(vec![(Hlc(400), "tea".into())])),
@@ -53,9 +47,9 @@ fn lists_and_tokens() -> Vec<Sample> {
 }
 
 fn attachments() -> Vec<Sample> {
-    let file = FileRef::from_parts(FileHash([7; 32]), 300, "image/png".into());
-    let files = MediaFiles::from_parts(MediaId(user()), Some(file.clone()), Some(file));
-    let attachments = Some(vec![build!(Attachment {
+    let file = FileRef { hash: FileHash([7; 32]), bytes: 300, content_type: "image/png".into() };
+    let files = MediaFiles { id: MediaId(user()), original: Some(file.clone()), preview: Some(file) };
+    let attachments = Some(vec![Attachment {
         size: Some((400, 300)),
         preview_size: Some((40, 30)),
         duration_ms: Some(500),
@@ -64,15 +58,14 @@ fn attachments() -> Vec<Sample> {
         focus: Some((-50, 25)),
         processing: Some(Processing { deadline: 500, failure: Some("e".into()) }),
         ..Attachment::new(files.clone())
-    })]);
+    }]);
     let replaced = Some(vec![files.clone()]);
-    let extension = build!(PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() });
-    let new = build!(NewPost { attachments: attachments.clone(), ..NewPost::new(text()) });
+    let extension = PostExtension { attachments: attachments.clone(), replaced, ..PostExtension::default() };
+    let new = NewPost { attachments: attachments.clone(), ..NewPost::new(text()) };
     let revision =
-        Revision::from_parts(post_id(), build!(Change { text: Some(text()), attachments, ..Change::default() }));
+        Revision { post: post_id(), change: Change { text: Some(text()), attachments, ..Change::default() } };
     let execute = |op| RequestBody::Execute { id: post_id().request, op, ack: None };
-    let profile =
-        build!(Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() });
+    let profile = Profile { avatar: Some(files.clone().into()), header: Some(files.into()), ..Profile::default() };
     let mut post = post_view();
     post.details.attachments.clone_from(&new.attachments);
     vec![
@@ -81,15 +74,18 @@ fn attachments() -> Vec<Sample> {
         sample("Execute.Post.attachments", execute(Operation::Post(new))),
         sample("Execute.Revision.attachments", execute(Operation::Revision(revision))),
         sample("Queried.Posts.attachments", Response::Queried(QueryResponse::new_posts(vec![post], false, vector()))),
-        sample("Queried.Profiles.pictures", Response::Queried(QueryResponse::new_profiles(vec![profile], None))),
+        sample(
+            "Queried.Profiles.pictures",
+            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
+        ),
     ]
 }
 
 fn texts() -> Vec<Sample> {
     let syntax = Some(Syntax::Second);
-    let extension = build!(PostExtension { syntax, ..PostExtension::default() });
-    let revision = |change| Payload::Revision(Revision::from_parts(post_id(), change));
-    let profile = build!(Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() });
+    let extension = PostExtension { syntax, ..PostExtension::default() };
+    let revision = |change| Payload::Revision(Revision { post: post_id(), change });
+    let profile = Profile { mentions: Some(vec!["bob".into()]), ..Profile::default() };
     let mut post = post_view();
     post.details.syntax = Some(Syntax::SecondWithHyphens);
     post.details.nearest_ancestor = Some(post_id());
@@ -97,11 +93,14 @@ fn texts() -> Vec<Sample> {
         sample("Post.syntax", Payload::Post(Post::from_parts(text(), extension))),
         sample(
             "Revision.notifies",
-            revision(build!(Change { text: Some(text()), syntax, notifies: Some(vec![user()]), ..Change::default() })),
+            revision(Change { text: Some(text()), syntax, notifies: Some(vec![user()]), ..Change::default() }),
         ),
-        sample("Revision.parent", revision(build!(Change { parent: Some(post_id()), ..Change::default() }))),
+        sample("Revision.parent", revision(Change { parent: Some(post_id()), ..Change::default() })),
         sample("Queried.Posts.syntax", Response::Queried(QueryResponse::new_posts(vec![post], false, vector()))),
-        sample("Queried.Profiles.mentions", Response::Queried(QueryResponse::new_profiles(vec![profile], None))),
+        sample(
+            "Queried.Profiles.mentions",
+            Response::Queried(QueryResponse::Profiles { profiles: vec![profile], next: None }),
+        ),
     ]
 }
 
@@ -114,12 +113,12 @@ fn files() -> Vec<Sample> {
     let hash = FileHash([7; 32]);
     let id = MediaId(user());
     let content = Content { hash, bytes: 300 };
-    let original = Some(FileRef::from_parts(hash, 300, "image/png".into()));
-    let files = MediaFiles::from_parts(id, original, None);
+    let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
+    let files = MediaFiles { id, original, preview: None };
     let site = SitePictures { icon: Some(files.clone()), emoji: [("goose".to_owned(), files.clone())].into() };
     let value = Value::of(&Attachment::new(files));
     let record = |collection: Collection, key| {
-        sample(&format!("Record.{collection:?}"), Payload::Record(Record::from_parts(collection, key, value.clone())))
+        sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))
     };
     let proposal = Proposal { hosts: vec![host().to_string()], held: vector(), files: vec![(hash, 500)] };
     let consent = Consent { files: vec![hash], held: proposal.held.clone() };

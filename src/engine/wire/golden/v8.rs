@@ -2,9 +2,8 @@
 
 use super::{check, sample};
 use crate::wire::heartbeat::Pulse;
-use gaggle_base::build;
 
 #[test]
 fn every_version_8_message_has_its_golden_bytes() {
-    check("wire-8.txt", vec![sample("Pulse", build!(Pulse { is_quiet: true, ..Pulse::from_parts(300) }))]);
+    check("wire-8.txt", vec![sample("Pulse", Pulse { is_quiet: true, ..Pulse::from_parts(300) })]);
 }

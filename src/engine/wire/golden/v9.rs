@@ -6,7 +6,6 @@ use crate::replica::keys::Timestamp;
 use crate::social::tables::schema::Entry;
 use crate::wire::client::{RequestBody, Response, Written};
 use crate::wire::health::ClusterHealth;
-use gaggle_base::build;
 use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::AckLevel;
@@ -33,12 +32,12 @@ fn post() -> PostId {
 }
 
 fn revision(text: Option<&str>) -> Revision {
-    Revision::from_parts(post(), build!(Change { text: text.map(|text| text.parse().unwrap()), ..Change::default() }))
+    Revision { post: post(), change: Change { text: text.map(|text| text.parse().unwrap()), ..Change::default() } }
 }
 
 fn record(collection: Collection, value: Value) -> Sample {
     let key: RecordKey = RecordKey::Id(user());
-    sample(&format!("Record.{collection:?}"), Record::from_parts(collection, key, value))
+    sample(&format!("Record.{collection:?}"), Record { collection, key, value })
 }
 
 fn commands() -> Vec<Sample> {
@@ -61,7 +60,7 @@ fn commands() -> Vec<Sample> {
         perform("Schedule", Action::Schedule(draft, Wall(400))),
         perform("Edit", Action::Edit(revision(Some("hé")), media, Some(QuotePolicy::Nobody))),
         perform("Vote", Action::Vote(at(), Scope::All, vec![0, 2])),
-        perform("Mark", Action::Mark(at(), Scope::Unrestricted, Collection::Like, Value::On)),
+        perform("Mark", Action::Mark(at(), Scope::Public, Collection::Like, Value::On)),
         perform("Block", Action::Block("ann".into())),
         perform("MarkRead", Action::MarkRead { home: Some(Hlc(400)), notifications: Some(Hlc(500)) }),
         perform("Moderate", Action::Moderate(vec![Event::new("suspend_account")], ops())),
@@ -80,7 +79,7 @@ fn commands() -> Vec<Sample> {
 fn responses() -> Vec<Sample> {
     let accepted = Accepted { entry: entry(3), hlc: Hlc(400), user: user(), name: "a".into() };
     let written = Written { accepted, copies: 2, ack: AckLevel::Peer, host: host() };
-    let outcome = build!(Outcome {
+    let outcome = Outcome {
         next: None,
         unchanged: Some(Refusal::new(ErrorCode::AlreadyJoined, "done")),
         query: Some(Query::Profile(None)),
@@ -89,8 +88,8 @@ fn responses() -> Vec<Sample> {
         deleted: 7,
         has_more: true,
         ..Outcome::default()
-    });
-    let health = build!(ClusterHealth { starting: Some(true), ..ClusterHealth::default() });
+    };
+    let health = ClusterHealth { starting: Some(true), ..ClusterHealth::default() };
     let mut samples = vec![
         sample("Performed", Response::Performed(Some(written), Box::new(outcome))),
         sample("Performed.unchanged", Response::Performed(None, Box::default())),
@@ -113,8 +112,7 @@ fn evidence() -> Vec<Sample> {
         extension: PostExtension::default(),
     };
     let reports = AdminQuery::ReportsAt(ReportFilter::default(), TimeRange::default(), Wall(400));
-    let shown =
-        ModeratedPost { post: super::post().into(), is_removed: false, since_report: Some(SinceReport::Edited) };
+    let shown = ModeratedPost { post: super::post(), is_removed: false, since_report: Some(SinceReport::Edited) };
     let op = Operation::redraft(post(), MediaId(user()));
     vec![
         record(Collection::Evidence, Value::of(&evidence)),
@@ -130,7 +128,7 @@ fn imports() -> Vec<Sample> {
         let op = Operation::Dated(Box::new(Dated::from_parts(Hlc(400), write)));
         sample(&format!("Replay.Dated.{name}"), RequestBody::Replay { id: post().request, op })
     };
-    let payload = Payload::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On));
+    let payload = Payload::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On });
     let request = post().request;
     let backdated = Some(Hlc(400));
     let dated = Entry {
@@ -145,7 +143,10 @@ fn imports() -> Vec<Sample> {
     };
     vec![
         replay("Register", DatedWrite::Register(Login { name: "ann".parse().unwrap(), invite: None })),
-        replay("Record", DatedWrite::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On))),
+        replay(
+            "Record",
+            DatedWrite::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On }),
+        ),
         replay("Revision", DatedWrite::Revision(revision(Some("hé")))),
         replay("Tombstone", DatedWrite::Tombstone(revision(None))),
         sample("Entry.backdated", crate::replica::entry::encode(&dated).unwrap()),
@@ -161,8 +162,7 @@ fn profiles() -> Vec<Sample> {
     };
     let stored = Value::of(&extras);
     let extras = Some(Box::new(extras));
-    let profile =
-        build!(Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() });
+    let profile = Profile { search_opt_out: Some(true), hides_follows: Some(true), extras, ..Profile::default() };
     vec![
         record(Collection::SearchOptOut, Value::On),
         record(Collection::HiddenFollows, Value::On),

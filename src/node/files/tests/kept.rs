@@ -4,9 +4,9 @@ use super::rules::{kept, upload};
 use super::world::{ALL, World, owner};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PublicKey, UserId};
-use gaggle_base::limits::{self, DAY};
+use gaggle_base::limits::DAY;
 use gaggle_base::time::Hlc;
-use gaggle_engine::service::commit::Write;
+use gaggle_engine::service::Write;
 use gaggle_engine::social::moderation::evidence;
 use gaggle_engine::social::posts::uploads::{self, redraft};
 use gaggle_engine::social::tables::view::View;
@@ -40,7 +40,7 @@ fn delete_for_redraft(world: &mut World, post: PostId) -> Result<Option<Attachme
 
 #[test]
 fn a_redraft_keeps_files_for_a_day_under_a_new_id() {
-    let (mut world, post) = with_post(limits::VERSION_9);
+    let (mut world, post) = with_post(9);
     let renewed = delete_for_redraft(&mut world, post).unwrap().unwrap();
     assert!(!world.serves(0, 0), "although its upload was never ended");
     world.uploads[0].attachment = renewed;
@@ -52,9 +52,9 @@ fn a_redraft_keeps_files_for_a_day_under_a_new_id() {
 
 #[test]
 fn a_redraft_needs_version_9_and_keeps_nothing_of_a_removed_post() {
-    let (mut world, post) = with_post(limits::VERSION_8);
+    let (mut world, post) = with_post(8);
     assert_eq!(delete_for_redraft(&mut world, post), Err(ErrorCode::NeedsUpgrade));
-    let (mut world, post) = with_post(limits::VERSION_9);
+    let (mut world, post) = with_post(9);
     world.request(0, world.end(0)).unwrap();
     world.request_as(operator_key(), 0, Operation::set_post(Collection::Remove, post.clone(), Value::On)).unwrap();
     assert_eq!(delete_for_redraft(&mut world, post), Ok(None));
@@ -62,7 +62,7 @@ fn a_redraft_needs_version_9_and_keeps_nothing_of_a_removed_post() {
 
 #[test]
 fn evidence_survives_a_concurrent_delete_and_expires_permanently() {
-    let (mut world, post) = with_post(limits::VERSION_9);
+    let (mut world, post) = with_post(9);
     let id = UserId([3; 16]);
     let classification = Classification::default();
     let report = Report { account: owner(), posts: vec![post.clone()], comment: String::new(), classification };

@@ -15,8 +15,9 @@ use super::world::{BUCKET, HOSTS, Mutant, Stores, World};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::service::commit::{self, Write};
-use gaggle_engine::service::trim::RetentionLimits;
+use gaggle_engine::replica::trim::RetentionLimits;
+use gaggle_engine::service;
+use gaggle_engine::service::Write;
 use gaggle_engine::social::posts::uploads;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
@@ -211,7 +212,7 @@ impl Run {
             self.world.check()?;
         }
         let world = &self.world;
-        let digest = |host: usize| commit::store_state(&world.hosts[host].rows).digest;
+        let digest = |host: usize| service::store_state(&world.hosts[host].rows).digest;
         let existing: BTreeSet<_> = world
             .uploads
             .iter()

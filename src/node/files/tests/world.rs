@@ -6,15 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::files::plan::{self, KnownFiles, Listed, Object, Survey};
-use gaggle_base::build;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Epoch, HostId, Origin, PublicKey, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Wall, micros};
-use gaggle_engine::service::admission::{AdmissionRules, OperationRequest, Source};
-use gaggle_engine::service::commit::{self, Write, WriteId, WriteOutcome, WriterMark};
-use gaggle_engine::service::log::read_log;
-use gaggle_engine::service::tables::Tables;
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::replica::memory_tables::Tables;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service;
+use gaggle_engine::service::read_log;
+use gaggle_engine::service::{Write, WriteId, WriteOutcome};
+use gaggle_engine::social::context::{AdmissionRules, Source};
 use gaggle_engine::social::posts::uploads;
 use gaggle_engine::social::tables::records;
 use gaggle_engine::wire::files::{Consent, Proposal};
@@ -24,7 +26,6 @@ use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaI
 use gaggle_protocol::model::posts::post::{NewPost, PostId};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 
 pub(super) const HOSTS: usize = 3;
 pub(super) const ALL: [usize; HOSTS] = [0, 1, 2];
@@ -134,8 +135,8 @@ pub(super) fn names() -> BTreeSet<HostId> {
 impl Host {
     fn empty() -> Self {
         let mut rows = Tables::default();
-        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: limits::VERSION_6 };
-        let epoch = commit::take_epoch(&mut rows, &mark).epoch;
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: 6 };
+        let epoch = service::take_epoch(&mut rows, &mark).epoch;
         Self {
             rows,
             epoch,
@@ -148,7 +149,7 @@ impl Host {
     }
 
     pub(super) fn held(&self) -> VersionVector {
-        commit::store_state(&self.rows).vector
+        service::store_state(&self.rows).vector
     }
 
     pub(super) fn has(&self, hash: FileHash) -> bool {
@@ -181,7 +182,7 @@ impl World {
     fn begin(&mut self, host: usize, incarnation: u32) {
         let incarnation = incarnation * 16 + u32::try_from(host).unwrap();
         self.write(host, Write::SetOrigin(Origin { host: name(host), incarnation }));
-        self.write(host, Write::RaiseVersion(limits::VERSION_6));
+        self.write(host, Write::RaiseVersion(6));
     }
 
     /// The clock of a host. They differ by seconds.
@@ -197,7 +198,7 @@ impl World {
         self.wait(Duration::from_millis(1));
         let wall = self.clock(host);
         let Host { rows, epoch, .. } = &mut self.hosts[host];
-        commit::commit(rows, *epoch, wall, &[(WriteId(0), write)]).unwrap().outcomes.pop().unwrap().1
+        service::commit(rows, *epoch, wall, &[(WriteId(0), write)]).unwrap().outcomes.pop().unwrap().1
     }
 
     /// Sends a request of the account. Returns the id that it has if it is a post.
@@ -214,7 +215,7 @@ impl World {
         self.requests += 1;
         let post = PostId { author: UserId::of(&key), request: format!("r{}", self.requests).parse().unwrap() };
         let rules = AdmissionRules { source, ..AdmissionRules::default() };
-        let request = OperationRequest::from_parts(key, post.request.clone(), op, rules, Scope::All);
+        let request = OperationRequest::from_parts(key, post.request.clone(), op, rules);
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|_| post)
     }
@@ -273,8 +274,8 @@ impl World {
         stored.iter().for_each(|host| self.install(*host, hash));
         let copies = hosts.iter().map(|host| self.holder(*host)).collect();
         let id = MediaId::new((self.uploads.len() as u128).to_be_bytes());
-        let original = Some(FileRef::from_parts(hash, BYTES, "image/png".into()));
-        let attachment = Attachment::new(MediaFiles::from_parts(id, original, None));
+        let original = Some(FileRef { hash, bytes: BYTES, content_type: "image/png".into() });
+        let attachment = Attachment::new(MediaFiles { id, original, preview: None });
         self.uploads.push(Upload { attachment, hash, copies });
         self.uploads.len() - 1
     }
@@ -301,7 +302,7 @@ impl World {
 
     pub(super) fn post(&self, upload: usize) -> Operation {
         let attachments = Some(vec![self.uploads[upload].attachment.clone()]);
-        Operation::Post(build!(NewPost { attachments, ..NewPost::new("a picture".parse().unwrap()) }))
+        Operation::Post(NewPost { attachments, ..NewPost::new("a picture".parse().unwrap()) })
     }
 
     pub(super) fn edit(&self, post: PostId, upload: usize) -> Operation {

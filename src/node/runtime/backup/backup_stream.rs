@@ -14,7 +14,7 @@ use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::BucketConfig;
 use gaggle_engine::replica::position::Position;
-use gaggle_engine::service::commit;
+use gaggle_engine::service;
 use gaggle_protocol::model::payload::Payload;
 
 /// A host that is open for a backup. All calls block.
@@ -51,7 +51,7 @@ impl RowsSource {
     /// The store's position at a vector, or else now.
     pub fn position(&self, at: Option<&VersionVector>) -> Result<Position, BackupError> {
         settings::read(&self.store, |rows| {
-            Position::at::<Payload>(rows, at.unwrap_or(&commit::store_state(rows).vector))
+            Position::at::<Payload>(rows, at.unwrap_or(&service::store_state(rows).vector))
         })
         .map_err(|error| BackupError::io(&self.place.folder(), &error))
     }

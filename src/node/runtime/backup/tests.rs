@@ -9,7 +9,8 @@ use crate::runtime::system::pids;
 use crate::store::Store;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::Topology;
-use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service::{Write, WriteId};
 
 /// A host with a store, and a port that is free.
 fn place(base: &Path) -> HostPlace {

@@ -9,9 +9,9 @@ use super::{Driver, Event};
 use gaggle_base::id::{ClientId, FeedId};
 use gaggle_engine::mesh::io::{Input, Rank};
 use gaggle_engine::mesh::share::Share;
-use gaggle_engine::service::device;
-use gaggle_engine::service::rows::Rows;
-use gaggle_engine::wire::client::RequestBody::{Ask, Execute, Perform, Query, Write};
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::social::named_speaker;
+use gaggle_engine::wire::client::RequestBody::{Execute, Perform, PreviousQuery, PreviousWrite, Query};
 
 /// How long a key's account is cached. After that, a revoked key no longer uses its former owner's share of resources.
 pub(super) const IDENTIFIED_FOR: Duration = Duration::from_secs(1);
@@ -23,7 +23,7 @@ impl Driver {
             return self.dispatch(event);
         };
         let needs_account = if let Event::Request { request, .. } = &event {
-            matches!(request.body, Ask(_) | Write { .. } | Query(_) | Execute { .. } | Perform { .. })
+            matches!(request.body, PreviousQuery(_) | PreviousWrite(_) | Query(_) | Execute { .. } | Perform { .. })
         } else {
             true
         };
@@ -44,7 +44,7 @@ impl Driver {
         let anonymous = Share::Address(client.addr);
         let read = move |rows: &dyn Rows| Input::ClientIdentified {
             client: id,
-            share: device::named_speaker(rows, &key).map_or(anonymous, Share::Person),
+            share: named_speaker(rows, &key).map_or(anonymous, Share::Person),
         };
         if self.channels.store.is_on_disk() && self.channels.readers.keys.try_push(move |rows, ()| read(rows)) {
             self.identifying.insert(id, Vec::new());

@@ -10,12 +10,15 @@ use super::*;
 use crate::store::{MemoryStore, StoreError};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::dispatch::query::QueryRequest;
 use gaggle_engine::mesh::testing::{config, origin};
-use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::commit::{Write, WriteId, WriterMark};
-use gaggle_engine::service::query::{Query, Question};
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::service::{Write, WriteId};
 use gaggle_engine::wire::client::{Request, RequestBody};
 use gaggle_net::{FrameReader, FrameWriter, WriteError};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Query;
 
 const KEY: PublicKey = PublicKey([7; 32]);
 
@@ -117,7 +120,7 @@ async fn a_request_over_the_connection_limit_never_reaches_the_node() {
     let Ok(ServerFrame::Response { number, result: Err(refusal), .. }) = frame else { panic!("{frame:?}") };
     assert_eq!((number, refusal.code), (max, ErrorCode::Busy));
     assert!(!rig.ask(1, max + 1));
-    rig.driver.reply(ClientId(1), &answer(0));
+    rig.driver.reply(ClientId(1), answer(0));
     assert!(rig.ask(1, max + 2), "an answer makes room");
 }
 
@@ -127,13 +130,13 @@ async fn a_client_that_reads_too_slowly_is_given_up() {
     let (writer, _reader) = rig.open(1);
     let _other = rig.open(2);
     for number in 0..u64::try_from(limits::CLIENT_FRAMES_WAITING_MAX).unwrap() {
-        rig.driver.reply(ClientId(1), &answer(number));
+        rig.driver.reply(ClientId(1), answer(number));
         assert_eq!(rig.driver.next, [], "{number}");
     }
-    rig.driver.reply(ClientId(1), &answer(u64::MAX));
+    rig.driver.reply(ClientId(1), answer(u64::MAX));
     assert_eq!(rig.driver.next, [Input::ClientClosed { client: ClientId(1) }]);
     rig.driver.next.clear();
-    rig.driver.reply(ClientId(1), &answer(u64::MAX));
+    rig.driver.reply(ClientId(1), answer(u64::MAX));
     assert_eq!(rig.driver.next, [], "it is told once");
     assert!(!rig.ask(1, 0) && rig.ask(2, 0));
     // Its connection ends with the writer.
@@ -153,10 +156,10 @@ async fn a_backlog_spread_over_many_connections_counts_as_one() {
     open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
     open.push(rig.open_as(gateway, Rank::Operator, Ipv4Addr::LOCALHOST));
     for client in 0..127 {
-        rig.driver.reply(ClientId(client), &of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
+        rig.driver.reply(ClientId(client), of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
     }
     for client in [gateway, other] {
-        rig.driver.reply(ClientId(client), &of_size(1 << 20));
+        rig.driver.reply(ClientId(client), of_size(1 << 20));
     }
     let closed = Vec::from(std::mem::take(&mut rig.driver.next));
     assert!(matches!(closed[..], [Input::ClientClosed { client }] if client.0 < 127), "{closed:?}");
@@ -171,12 +174,12 @@ async fn the_largest_backlog_is_dropped_when_the_total_exceeds_its_limit() {
     // Each frame is slightly larger than a megabyte.
     let last = (limits::ANSWERS_WAITING_BYTES_MAX >> 20) - 1;
     for client in (1..=6).cycle().take(60).chain([2; 4]).take(last) {
-        rig.driver.reply(ClientId(client), &large);
+        rig.driver.reply(ClientId(client), large.clone());
     }
     assert_eq!(rig.driver.next, []);
-    rig.driver.reply(ClientId(1), &large);
+    rig.driver.reply(ClientId(1), large.clone());
     assert_eq!(rig.driver.next, [Input::ClientClosed { client: ClientId(2) }]);
-    rig.driver.reply(ClientId(1), &large);
+    rig.driver.reply(ClientId(1), large.clone());
     assert_eq!(rig.driver.next.len(), 1, "now there is room");
 }
 
@@ -185,34 +188,30 @@ async fn queries_go_to_reader_threads_but_probes_do_not() {
     let mut rig = Rig::new();
     let user = UserId::of(&KEY);
     let ask = |rig: &mut Rig, question| {
-        let query = Query { user, question };
-        let high_watermark = VersionVector::new();
-        let readers = Default::default();
-        rig.driver.perform(Output::Query {
-            client: ClientId(1),
-            number: 1,
-            high_watermark,
-            readers,
-            query,
-            length: Length::Short,
-        });
+        let request = QueryRequest::new(user, question, Default::default(), VersionVector::new());
+        rig.driver.perform(Output::Evaluate { client: ClientId(1), number: 1, request, length: Length::Short });
         rig.driver.next.len()
     };
-    assert_eq!(ask(&mut rig, Question::WhoAmI), 1);
-    assert_eq!(ask(&mut rig, Question::Totals), 1, "it comes as an event");
+    assert_eq!(ask(&mut rig, Query::WhoAmI), 1);
+    assert_eq!(ask(&mut rig, Query::Totals), 1, "it comes as an event");
     let answer = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
-    assert!(matches!(answer, Some(Event::Input(Input::QueryDone { .. }))));
+    assert!(matches!(answer, Some(Event::Input(Input::Evaluated { .. }))));
 }
 
 /// A store on a disk that serves reads only when so many wait at once, and never for the thread that made it.
 struct SlowDisk(MemoryStore, std::sync::Barrier, std::thread::ThreadId);
 
 impl Store for SlowDisk {
-    fn take_epoch(&self, writer: &WriterMark) -> Result<commit::StoreState, StoreError> {
+    fn take_epoch(&self, writer: &WriterMark) -> Result<gaggle_engine::replica::meta::StoreState, StoreError> {
         self.0.take_epoch(writer)
     }
 
-    fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<commit::Committed, StoreError> {
+    fn commit(
+        &self,
+        epoch: Epoch,
+        wall: Wall,
+        writes: Vec<(WriteId, Write)>,
+    ) -> Result<gaggle_engine::service::Committed, StoreError> {
         self.0.commit(epoch, wall, writes)
     }
 
@@ -235,9 +234,8 @@ async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
     let store = SlowDisk(MemoryStore::new(), std::sync::Barrier::new(reads), std::thread::current().id());
     let mut rig = Rig::with(Arc::new(store));
     for number in 0..limits::READER_THREADS_MAX as u64 {
-        let query = Query { user: UserId::of(&KEY), question: Question::WhoAmI };
-        let mut request = QueryRequest::of_v1(query, VersionVector::new(), Default::default());
-        request.query = super::Query::Profile(None);
+        let request =
+            QueryRequest::new(UserId::of(&KEY), Query::Profile(None), Default::default(), VersionVector::new());
         rig.driver.perform(Output::Evaluate { client: ClientId(1), number, request, length: Length::Short });
     }
     rig.driver.perform(Output::ReadSnapshot { read: ReadId(1), at: Vec::new(), bytes_max: 100 });
@@ -250,8 +248,8 @@ async fn reads_of_a_store_on_disk_overlap_beside_the_driver() {
         high_watermark: Default::default(),
         streams: Vec::new(),
     });
-    let probe = Query { user: UserId::of(&KEY), question: Question::WhoAmI };
-    let request = QueryRequest::of_v1(probe, VersionVector::new(), Default::default());
+    let probe = (UserId::of(&KEY), Query::WhoAmI);
+    let request = QueryRequest::new(probe.0, probe.1, Default::default(), VersionVector::new());
     rig.driver.perform(Output::Evaluate { client: ClientId(2), number: 0, request, length: Length::Short });
     for _ in 0..reads {
         let result = tokio::time::timeout(PATIENCE, rig.answers.recv()).await.unwrap();
@@ -287,8 +285,8 @@ async fn a_keys_account_is_cached_briefly_once_it_is_registered() {
 
     let store = &rig.driver.channels.store;
     let epoch = store.take_epoch(&WriterMark { process: "W1".parse().unwrap(), pid: 1, version: 1 }).unwrap().epoch;
-    let op = WriteOp::register("ann".parse().unwrap());
-    let login = Write::Request(WriteRequest { key: KEY, id: "r1".parse().unwrap(), op, rules: Default::default() });
+    let op = Operation::register("ann".parse().unwrap());
+    let login = Write::Operation(OperationRequest::from_parts(KEY, "r1".parse().unwrap(), op, Default::default()));
     store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
     let ann = Some(Input::ClientIdentified { client, share: Share::Person(UserId::of(&KEY)) });
     assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);

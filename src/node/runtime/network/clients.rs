@@ -17,12 +17,10 @@ use tokio::time::timeout;
 use super::shared::Shared;
 use crate::runtime::event::Event;
 use crate::runtime::multiplex::Multiplexer;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId};
 use gaggle_base::limits;
 use gaggle_engine::mesh::io::{Input, Rank};
-use gaggle_engine::wire::TAGGED_SINCE;
 use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody};
 use gaggle_engine::wire::frame::{self, FrameError};
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, ReadError};
@@ -64,12 +62,12 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         return (CloseCode::BadFrame, "no stream for requests was opened".to_owned());
     };
     let mut reader = FrameReader::with_max(link.metered(recv), limits::REQUEST_FRAME_BYTES_MAX);
-    let version = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
-        Ok(ClientFrame::Hello { versions }) => shared.hello.versions.common(versions),
+    let theirs = match reader.read_within::<ClientFrame>(limits::CONNECT_TIMEOUT).await {
+        Ok(ClientFrame::Hello { versions }) => versions,
         Ok(
             ClientFrame::Request(_)
             | ClientFrame::Act(..)
-            | ClientFrame::Follow { .. }
+            | ClientFrame::Retired(_)
             | ClientFrame::Subscribe { .. }
             | ClientFrame::Multiplex,
         ) => {
@@ -77,7 +75,8 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         }
         Err(error) => return (CloseCode::BadFrame, error.to_string()),
     };
-    let Some(version) = version else { return end(CloseCode::Version) };
+    let ours = shared.hello.versions;
+    let Some(version) = ours.common(theirs) else { return (CloseCode::Version, ours.mismatch(theirs)) };
     let (frames, writer) = FrameWriter::with_wait(send, limits::CLIENT_FRAMES_WAITING_MAX, limits::CLIENT_IDLE_TIMEOUT);
     if frames.try_send(&shared.greeting()).is_err() {
         return end(CloseCode::Busy);
@@ -124,11 +123,10 @@ async fn read_requests(
     loop {
         let (mut request, terms) = match reader.read_with(ClientFrame::decode, || ()).await {
             Ok(Some(ClientFrame::Request(request))) => (request, None),
-            Ok(Some(ClientFrame::Act(request, terms))) if version >= capability::ACTS => (request, Some(terms)),
+            Ok(Some(ClientFrame::Act(request, terms))) => (request, Some(terms)),
             Ok(Some(
                 ClientFrame::Hello { .. }
-                | ClientFrame::Act(..)
-                | ClientFrame::Follow { .. }
+                | ClientFrame::Retired(_)
                 | ClientFrame::Subscribe { .. }
                 | ClientFrame::Multiplex,
             )) => {
@@ -139,7 +137,6 @@ async fn read_requests(
             Ok(None) => std::future::pending().await,
             Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
         };
-        request.body.mark_edits(version);
         if version < request.body.since() {
             request.body = RequestBody::Unsupported;
         }
@@ -179,7 +176,7 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
 /// Serves one live feed until it ends.
 async fn serve_feed(
     shared: &Shared,
-    Caller { client, version, rank }: Caller,
+    Caller { client, rank, .. }: Caller,
     multiplexer: &Multiplexer,
     permit: Option<OwnedSemaphorePermit>,
     mut send: SendStream,
@@ -196,11 +193,10 @@ async fn serve_feed(
         FrameReader::with_max(&mut recv, limits::CLIENT_FRAME_BYTES_MAX).read_within(limits::CONNECT_TIMEOUT).await;
     let feed = shared.next_feed();
     let opened = match first {
-        Ok(ClientFrame::Follow { list, token, since }) => Input::FeedOpened { client, feed, list, token, since },
-        Ok(ClientFrame::Subscribe { key, kind, token, since }) if version >= TAGGED_SINCE => {
+        Ok(ClientFrame::Subscribe { key, kind, token, since }) => {
             Input::StreamOpened { client, feed, key, kind, token, since }
         }
-        Ok(ClientFrame::Multiplex) if version >= capability::MULTIPLEXING && rank == Rank::Operator => {
+        Ok(ClientFrame::Multiplex) if rank == Rank::Operator => {
             drop(permit);
             return multiplexer.run(send, &shared.client_events, Event::FeedsWritten).await;
         }
@@ -208,7 +204,7 @@ async fn serve_feed(
             drop(recv);
             let refusal = Refusal::new(
                 ErrorCode::BadRequest,
-                "this stream is invalid, or needs a newer release of Gaggle on the server",
+                "this stream is invalid, or is of another release of Gaggle: upgrade the server, or rebuild the client",
             );
             let _ = write(&mut send, &FeedFrame::Ended(refusal)).await;
             return;

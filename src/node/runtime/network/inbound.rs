@@ -165,7 +165,7 @@ async fn exchange_hello(
     let mut control = FrameReader::new(stream);
     let hello: PeerHello = control.read_within(limits::CONNECT_TIMEOUT).await?;
     if let Err((code, reason)) = check_hello(&hello, &shared.hello) {
-        link.close(code, reason);
+        link.close(code, &reason);
         return Err(reason.into());
     }
     let back = link.open_uni().await?;

@@ -72,13 +72,12 @@ impl Links {
         Self { shared, peers: BTreeMap::new(), shortened_logged: false }
     }
 
-    /// Sends a message if the link is up, and opens it if not. A full queue closes the link.
+    /// Sends a message if the link is up, and opens it if not. A message that is too new for the peer is dropped.
+    /// A full queue closes the link.
     pub(crate) fn send(&mut self, to: ProcessId, message: &PeerMessage) -> Option<Input> {
         let peer = self.want(to)?;
         let lanes = peer.lanes.as_ref()?;
         if message.since() > lanes.version {
-            debug_assert!(false, "{to} does not know {message:?}");
-            tracing::error!(peer = %to, ?message, "message dropped: the peer's version does not support it");
             return None;
         }
         let lane = match message.lane() {
@@ -303,7 +302,7 @@ impl Connector {
         let answer = link.accept_uni().await.map_err(refused)?;
         let hello: PeerHello = FrameReader::new(answer).read_within(limits::CONNECT_TIMEOUT).await.map_err(network)?;
         let version = check_hello(&hello, &self.shared.hello).map_err(|(code, reason)| {
-            link.close(code, reason);
+            link.close(code, &reason);
             OpenError::Distrust(format!("{} is incompatible ({reason})", self.addr))
         })?;
         let bulk = open_lane(&link, Lane::Bulk, &[]).await?;
@@ -340,11 +339,11 @@ impl Connector {
 }
 
 /// The version to speak, if the other side belongs to this cluster.
-pub(crate) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (CloseCode, &'static str)> {
+pub(crate) fn check_hello(hello: &PeerHello, ours: &PeerHello) -> Result<u16, (CloseCode, String)> {
     if hello.cluster != ours.cluster {
-        return Err((CloseCode::WrongCluster, "wrong cluster"));
+        return Err((CloseCode::WrongCluster, "wrong cluster".to_owned()));
     }
-    ours.versions.common(hello.versions).ok_or((CloseCode::Version, "no common wire version"))
+    ours.versions.common(hello.versions).ok_or_else(|| (CloseCode::Version, ours.versions.mismatch(hello.versions)))
 }
 
 /// Encodes a heartbeat, and returns whether parts of its status had to be omitted. The parts that show which hosts are

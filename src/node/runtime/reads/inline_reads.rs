@@ -9,9 +9,9 @@ use crate::runtime::system::cores;
 use crate::store::Store;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::Epoch;
-use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::commit;
-use gaggle_engine::service::rows::Limited;
+use gaggle_engine::dispatch::query::QueryRequest;
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::rows::Limited;
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::personal::PersonalQuery;
@@ -58,7 +58,7 @@ impl InlineReads {
             } else {
                 request.evaluate(&few)
             };
-            found = (!few.is_spent()).then(|| (commit::epoch(rows), result));
+            found = (!few.is_spent()).then(|| (meta::epoch(rows), result));
         });
         if is_page && found.is_none() {
             self.pages_to_skip = PAGES_SKIPPED;

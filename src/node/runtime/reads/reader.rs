@@ -22,8 +22,8 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::limits;
 use gaggle_engine::mesh::io::{Input, Length};
 use gaggle_engine::replica::repair::Finding;
-use gaggle_engine::service::feed::StreamIndex;
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::social::timelines::streams::StreamIndex;
 use gaggle_net::tasks::Tracker;
 
 /// A read in one short transaction, with the state of its thread. Its result is an input of the node.
@@ -147,12 +147,6 @@ pub(crate) fn perform(store: &dyn Store, clock: Clock, read: &dyn Fn(&dyn Rows) 
     match (result, answer) {
         (Ok(()), Some(answer)) => Event::Input(answer),
         // Send the client to another host. If this process exited, its siblings would hit the same row and exit too.
-        (Err(StoreError::Damaged(row)), Some(Input::QueryDone { client, number, epoch, .. })) => {
-            Event::Input(Input::QueryDone { client, number, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
-        }
-        (Err(StoreError::Damaged(row)), Some(Input::FeedsRead { read, epoch, .. })) => {
-            Event::Input(Input::FeedsRead { read, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
-        }
         (Err(StoreError::Damaged(row)), Some(Input::Evaluated { client, number, epoch, .. })) => {
             Event::Input(Input::Evaluated { client, number, epoch, result: Err(Refusal::new(ErrorCode::Behind, row)) })
         }
@@ -185,8 +179,9 @@ mod tests {
     use gaggle_base::id::{ClientId, Epoch, VersionVector};
     use gaggle_base::time::Wall;
     use gaggle_engine::mesh::io::ReadId;
-    use gaggle_engine::service::commit::{Committed, StoreState, Write, WriteId, WriterMark};
-    use gaggle_engine::service::query::Answer;
+    use gaggle_engine::replica::meta::{StoreState, WriterMark};
+    use gaggle_engine::service::{Committed, Write, WriteId};
+    use gaggle_protocol::model::requests::response::QueryResponse;
 
     /// A store in which every read meets a damaged row.
     struct Damaged(MemoryStore);
@@ -212,12 +207,12 @@ mod tests {
     fn a_query_that_hits_a_damaged_row_is_redirected_to_another_host() {
         let store = Damaged(MemoryStore::new());
         let clock = Clock::start();
-        let done = |result| Input::QueryDone { client: ClientId(1), number: 2, epoch: Epoch(3), result };
-        let wrong = Answer::Posts { posts: vec![], more: false, cursor: VersionVector::new() };
+        let done = |result| Input::Evaluated { client: ClientId(1), number: 2, epoch: Epoch(3), result };
+        let wrong = QueryResponse::Posts { posts: vec![], more: false, cursor: VersionVector::new(), accounts: None };
         let event = perform(&store, clock, &|_| done(Ok(wrong.clone())));
         let refused = done(Err(Refusal::new(ErrorCode::Behind, "a row")));
         assert!(matches!(&event, Event::Input(input) if *input == refused), "{event:?}");
-        let read = |result| Input::FeedsRead { read: ReadId(4), epoch: Epoch(3), result };
+        let read = |result| Input::StreamsRead { read: ReadId(4), epoch: Epoch(3), result };
         let event = perform(&store, clock, &|_| read(Ok((vec![], VersionVector::new()))));
         let refused = read(Err(Refusal::new(ErrorCode::Behind, "a row")));
         assert!(matches!(&event, Event::Input(input) if *input == refused), "{event:?}");

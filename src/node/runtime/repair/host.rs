@@ -23,8 +23,9 @@ use crate::store::{Damage, DataFolder, LmdbStore, OpenError, OpenFailure, Scrub,
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_base::limits;
 use gaggle_engine::mesh::damage::{self, Condition, DamagedStore, Obstacle, Refill};
-use gaggle_engine::service::commit;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::rows::Table;
+use gaggle_engine::service;
 use gaggle_engine::service::salvage::Salvage;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_net::LocalStatus;
@@ -72,13 +73,13 @@ pub(super) fn salvage(store: &Path, held: &VersionVector) -> Salvage {
 /// What a store holds, if that can be read. Blocks.
 pub(in crate::runtime) fn held_by(store: &LmdbStore) -> Option<VersionVector> {
     let mut held = None;
-    store.read(&mut |rows| held = Some(commit::store_state(rows).vector)).ok().and(held)
+    store.read(&mut |rows| held = Some(service::store_state(rows).vector)).ok().and(held)
 }
 
 /// Whether this process has taken the store's newest epoch. It then does the work that one process does for its host. Blocks.
 pub(in crate::runtime) fn is_writer(store: &LmdbStore) -> bool {
     let mut writer = None;
-    store.read(&mut |rows| writer = commit::writer(rows)).is_ok()
+    store.read(&mut |rows| writer = meta::writer(rows)).is_ok()
         && writer.is_some_and(|writer| writer.pid == std::process::id())
 }
 
@@ -149,7 +150,7 @@ impl Repair {
         }
         let store = self.place.open()?;
         // The caller reads the state too, and reports any other error.
-        let read = store.read(&mut |rows| drop(commit::store_state(rows)));
+        let read = store.read(&mut |rows| drop(service::store_state(rows)));
         if let Some(damage) = read.err().and_then(|error| store.damage_behind(&error)) {
             return Err(damage.into());
         }

@@ -11,8 +11,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::store::{DataFolder, carve_requests};
 use gaggle_base::id::{Origin, Seq, VersionVector};
 use gaggle_engine::mesh::io::{Input, ReadId};
-use gaggle_engine::service::commit;
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::service;
 use gaggle_engine::service::salvage::{Carved, Wanted};
 
 /// One process's view of whether its store is the last replica, and the snapshot that it is sending.
@@ -60,7 +60,7 @@ impl LastReplica {
 
     /// Reads a chunk of the snapshot. The transaction of `rows` keeps commits from reusing pages meanwhile. Blocks.
     pub(in crate::runtime) fn read(&self, rows: &dyn Rows, read: ReadId, at: &[u8], bytes_max: usize) -> Input {
-        let mut store_state = commit::store_state(rows);
+        let mut store_state = service::store_state(rows);
         let mut range = lock(&self.range);
         range.take_if(|range| !range.requests.covers(at) || (range.is_finished && at.is_empty()));
         let range = range.get_or_insert_with(|| {

@@ -18,8 +18,8 @@ use gaggle_base::limits;
 use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_engine::mesh::damage::Upkeep;
 use gaggle_engine::mesh::io::Input;
-use gaggle_engine::service::commit;
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::replica::rows::{Table, Walk};
+use gaggle_engine::service;
 use gaggle_engine::social::tables::build_progress;
 use gaggle_engine::wire::events::{Event, EventKind};
 use gaggle_engine::wire::health::Alarm;
@@ -163,7 +163,7 @@ impl Checks {
     fn log_progress(&mut self) {
         let mut work = None;
         let _ = self.store.read(&mut |rows| {
-            work = match commit::store_state(rows).snapshot {
+            work = match service::store_state(rows).snapshot {
                 Some(_) => Some(format!("receiving a snapshot: {} writes are stored", rows.count(Table::Requests))),
                 None => build_progress(rows).map(|reached| format!("building counts and indexes: {reached}")),
             };
@@ -230,7 +230,7 @@ impl Checks {
         if self.round < SLOW_ROUNDS || at.0.abs_diff(now.0) < micros(limits::JOURNAL_ERASURE_INTERVAL) {
             return;
         }
-        if self.store.read(&mut |rows| cut = commit::store_state(rows).cut).is_ok() && !erased.covers(&cut) {
+        if self.store.read(&mut |rows| cut = service::store_state(rows).cut).is_ok() && !erased.covers(&cut) {
             let result =
                 self.store.erase_journal().inspect_err(|error| tracing::warn!(%error, "cannot erase the journal"));
             self.erased = (now, if result.is_ok() { cut } else { erased.clone() });

@@ -150,7 +150,9 @@ mod tests {
         let mut is_free = |seconds, claims: Option<&[u64]>| {
             let report = claims.map(|claims| {
                 let mut report = ProcessReport::from_parts(peer);
-                report.gauges.extend(claims.iter().map(|claim| Gauge::from_parts(RESTART_GAUGE.to_owned(), *claim)));
+                report
+                    .gauges
+                    .extend(claims.iter().map(|claim| Gauge { name: RESTART_GAUGE.to_owned(), value: *claim }));
                 report
             });
             turn.observe(start + Duration::from_secs(seconds), report.as_slice());

@@ -6,10 +6,13 @@ use proptest::prelude::*;
 use super::*;
 use crate::store::MemoryStore;
 use gaggle_base::id::{Epoch, Origin, PublicKey, Seq};
-use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::commit::{Write as Job, WriteId, WriterMark};
-use gaggle_engine::service::rows::Rows;
-use gaggle_engine::service::snapshot::{self, Part};
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::replica::rows::Rows;
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service;
+use gaggle_engine::service::{Write as Job, WriteId};
+use gaggle_protocol::model::requests::operation::Operation;
 
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/formats/backup-1.txt");
 
@@ -23,11 +26,13 @@ fn store(posts: u64, chars: usize) -> MemoryStore {
     let mark = WriterMark { process: "W5".parse().unwrap(), pid: 5, version: 1 };
     let epoch = store.take_epoch(&mark).unwrap().epoch;
     let ask = |id: String, op| {
-        Job::Request(WriteRequest { key: PublicKey([1; 32]), id: id.parse().unwrap(), op, rules: Default::default() })
+        Job::Operation(OperationRequest::from_parts(PublicKey([1; 32]), id.parse().unwrap(), op, Default::default()))
     };
     let origin = Origin { host: identity().host, incarnation: 7 };
-    let mut jobs = vec![Job::SetOrigin(origin), ask("name".into(), WriteOp::register("ann".parse().unwrap()))];
-    jobs.extend((0..posts).map(|number| ask(format!("p-{number}"), WriteOp::post("x".repeat(chars).parse().unwrap()))));
+    let mut jobs = vec![Job::SetOrigin(origin), ask("name".into(), Operation::register("ann".parse().unwrap()))];
+    jobs.extend(
+        (0..posts).map(|number| ask(format!("p-{number}"), Operation::post("x".repeat(chars).parse().unwrap()))),
+    );
     let jobs = jobs.into_iter().map(|job| (WriteId(1), job)).collect();
     store.commit(epoch, Wall(1_000_000), jobs).unwrap();
     store
@@ -245,7 +250,7 @@ fn a_host_that_still_fetches_its_data_makes_no_backup() {
     let mark = WriterMark { process: "W6".parse().unwrap(), pid: 6, version: 1 };
     let epoch = store.take_epoch(&mark).unwrap().epoch;
     let mut first = None;
-    store.read(&mut |rows| first = Some(snapshot::read_chunk(rows, &[], usize::MAX))).unwrap();
+    store.read(&mut |rows| first = Some(service::read_chunk(rows, &[], usize::MAX))).unwrap();
     let vector = [(Origin { host: "lenss4".parse().unwrap(), incarnation: 8 }, Seq(9))].into_iter().collect();
     let part = Part { at: vec![], bytes: first.unwrap().bytes, next: Some(vec![b'z']), vector };
     store.commit(epoch, Wall(1_000_000), vec![(WriteId(1), Job::Snapshot(part))]).unwrap();
@@ -264,7 +269,7 @@ fn a_restored_store_has_the_same_rows_but_no_origin() {
     expected.retain(|(table, key, _)| (*table, key.as_slice()) != (Table::Meta, b"origin"));
     assert_eq!(all(&restored), expected);
     let mut store_state = None;
-    restored.read(&mut |rows: &dyn Rows| store_state = Some(commit::store_state(rows))).unwrap();
+    restored.read(&mut |rows: &dyn Rows| store_state = Some(gaggle_engine::service::store_state(rows))).unwrap();
     let store_state = store_state.unwrap();
     assert_eq!((store_state.origin, store_state.epoch), (None, Epoch(1)));
     assert_eq!(store_state.vector.iter().map(|(_, seq)| seq).collect::<Vec<_>>(), [Seq(1_001)]);

@@ -20,7 +20,7 @@ use super::seal::{open_value, state_key};
 use super::{journal, packed};
 use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 use gaggle_engine::service::salvage::{Carved, VisitRow, Wanted};
 
 const PAGE_HEADER_BYTES: usize = 16;

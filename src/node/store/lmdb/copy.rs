@@ -23,7 +23,8 @@ use crate::store::interface::{OpenError, Store, disk_bytes};
 use gaggle_base::{capability, limits};
 use gaggle_engine::mesh::cloning;
 use gaggle_engine::replica::meta;
-use gaggle_engine::service::commit::{self, StoreState};
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::service;
 use gaggle_engine::wire::VERSION;
 use gaggle_engine::wire::files::{CloneHead, ClonePart};
 
@@ -63,14 +64,14 @@ impl LmdbStore {
 
     fn state(&self) -> Result<StoreState> {
         let mut state = None;
-        self.read(&mut |rows| state = Some(commit::store_state(rows)))?;
+        self.read(&mut |rows| state = Some(service::store_state(rows)))?;
         Ok(state.ok_or("the store has read nothing")?)
     }
 
     /// Fails unless another host could start from these rows.
     pub(crate) fn check_cloneable(&self) -> Result<()> {
         let StoreState { version, snapshot, unheld, .. } = self.state()?;
-        if !(capability::CLONING..=VERSION).contains(&version) {
+        if !(capability::VERSION_OLDEST..=VERSION).contains(&version) {
             return Err(format!("a store at cluster version {version} cannot be cloned").into());
         }
         if snapshot.is_some() || !unheld.is_empty() { Err("it is being filled itself".into()) } else { Ok(()) }

@@ -21,10 +21,9 @@ use super::tables::{Db, Dbs, FORMAT_PACKED, KEY_FORMAT};
 use super::trap::InStore;
 use crate::store::damage::{Damage, SUBFOLDER};
 use crate::store::interface::{OpenError, StoreError, disk_bytes};
-use gaggle_base::capability;
 use gaggle_base::id::HostId;
 use gaggle_base::limits;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The disk format of a store without packed rows. Backups always have it.
 pub(in crate::store) const FORMAT: u32 = 1;
@@ -213,7 +212,7 @@ impl Default for Options {
             map: limits::STORE_BYTES_MAX,
             journal: limits::JOURNAL_BYTES,
             journal_since: 2,
-            packed_since: capability::PACKED_ROWS,
+            packed_since: 13,
             plain_rows: limits::PLAIN_ROWS,
             // On a small machine, the processes take half of the memory, and media files need some of the rest.
             cached_bytes: crate::machine::memory_bytes() / 3,

@@ -24,10 +24,12 @@ use crate::store::lease::{self, Lease, Space};
 use gaggle_base::id::Epoch;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::commit::{
-    self, Committed, Fenced, StoreDisk, StoreState, Write, WriteId, WriteOutcome, WriterMark,
-};
-use gaggle_engine::service::rows::{Rows, RowsMut, Table};
+use gaggle_engine::replica::commit::Fenced;
+use gaggle_engine::replica::meta;
+use gaggle_engine::replica::meta::{StoreDisk, StoreState, WriterMark};
+use gaggle_engine::replica::rows::{Rows, RowsMut, Table};
+use gaggle_engine::service;
+use gaggle_engine::service::{Committed, Write, WriteId, WriteOutcome};
 
 /// So often the journal may begin anew while somebody begins to read. This takes many commits each time, so more often it is
 /// damaged.
@@ -251,7 +253,7 @@ impl LmdbStore {
         let tables = View::new(&self.dbs, &txn, &error);
         let version = last.version();
         let history = &self.history;
-        let has_journal = commit::version(&tables) >= self.options.journal_since;
+        let has_journal = meta::version(&tables) >= self.options.journal_since;
         let mut view = tables.under(std::mem::take(&mut last.newer));
         view.lookups = self.lookups(txn.id() - 1);
         let mut rows = WriteView { view, record: Vec::new() };
@@ -336,7 +338,7 @@ impl LmdbStore {
 
     /// The size from which a table is packed, once the cluster version allows that. One that cannot be read counts as 0.
     fn plain_rows_max(&self, txn: &heed::RoTxn<'_>, newer: Newer) -> Option<u64> {
-        let version = commit::version(&View::new(&self.dbs, txn, &FirstError::default()).under(newer));
+        let version = meta::version(&View::new(&self.dbs, txn, &FirstError::default()).under(newer));
         (version >= self.options.packed_since).then_some(self.options.plain_rows)
     }
 
@@ -545,13 +547,13 @@ impl Store for LmdbStore {
         self.journal.forget_failure();
         lock.abort();
         let (store_state, disk) =
-            self.write_within(self.journal.bytes(), |rows| Ok(commit::take_epoch(rows, writer)))?;
+            self.write_within(self.journal.bytes(), |rows| Ok(service::take_epoch(rows, writer)))?;
         Ok(StoreState { disk, ..store_state })
     }
 
     fn commit(&self, epoch: Epoch, wall: Wall, writes: Vec<(WriteId, Write)>) -> Result<Committed, StoreError> {
         let end = self.journal.bytes_for_commits();
-        let commit = |writes: &[_]| self.write_within(end, |view| commit::commit(view, epoch, wall, writes));
+        let commit = |writes: &[_]| self.write_within(end, |view| service::commit(view, epoch, wall, writes));
         let (mut committed, disk) = match commit(&writes) {
             Err(StoreError::Damaged(reason)) => {
                 let (refused, others): (Vec<_>, Vec<_>) = writes.into_iter().partition(|(_, write)| write.is_retried());

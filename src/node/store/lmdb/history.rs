@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use gaggle_base::limits;
-use gaggle_engine::service::rows::RowsVersion;
+use gaggle_engine::replica::rows::RowsVersion;
 
 /// A commit: the version of the rows before and after it, and the record of its changes.
 #[derive(Debug)]

@@ -20,7 +20,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::rows::Newer;
 use crate::store::damage::Damage;
 use gaggle_base::convert::to_usize;
-use gaggle_engine::service::rows::RowsVersion;
+use gaggle_engine::replica::rows::RowsVersion;
 
 /// The file's name.
 pub(super) const JOURNAL: &str = "journal";
@@ -302,7 +302,7 @@ impl Journal {
 mod tests {
     use super::*;
     use gaggle_base::convert::encode;
-    use gaggle_engine::service::rows::Table;
+    use gaggle_engine::replica::rows::Table;
 
     const BYTES: usize = 1_000;
 

@@ -20,7 +20,7 @@ use super::trap::InStore;
 use crate::store::damage::{Damage, SUBFOLDER};
 use crate::store::early;
 use crate::store::interface::OpenError;
-use gaggle_engine::service::rows::Rows;
+use gaggle_engine::replica::rows::Rows;
 
 /// The subfolder of the data folder in which the new store is filled.
 const DRAFT: &str = "migrating";

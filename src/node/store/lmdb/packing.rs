@@ -13,7 +13,7 @@ use heed::{RoTxn, RwTxn};
 use super::packed::{self, Change};
 use super::seal::{open_value, save_state, seal_value};
 use super::tables::{Dbs, FORMAT_PACKED, KEY_FORMAT, Places, Stage, packed_prefix};
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The bytes of older rows that a transaction moves in each table.
 const STEP_BYTES: usize = 128 << 10;

@@ -18,7 +18,7 @@ use super::seal::open_value;
 use super::tables::{Dbs, Layout, Places, Stored, overlay};
 use crate::store::damage::Damage;
 use gaggle_base::convert;
-use gaggle_engine::service::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
+use gaggle_engine::replica::rows::{Changed, KEY_BYTES_MAX, Rows, RowsMut, RowsVersion, Table, Walk, key_range};
 
 /// Whether a row can have this key. LMDB returns an error if it is asked for any other.
 fn is_valid_key(key: &[u8]) -> bool {

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::packed::damaged;
 use gaggle_base::convert;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// Bytes of the checksum after each value.
 const CHECKSUM_BYTES: usize = 4;

@@ -17,7 +17,7 @@ use super::packed::{Lookups, Packed, damaged};
 use super::pages::Page;
 use super::read_ahead::{self, ReadAhead};
 use super::seal::load_state;
-use gaggle_engine::service::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
+use gaggle_engine::replica::rows::{KEY_BYTES_MAX, KeyRange, Table, Walk, key_range};
 
 /// An LMDB database from bytes to bytes.
 pub(super) type Db<'t> = Database<'t, Bytes, Bytes>;

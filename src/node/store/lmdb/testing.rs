@@ -4,7 +4,7 @@ use super::handle::LmdbStore;
 use super::pages::Page;
 use super::seal::seal_value;
 use super::tables::{KEY_FORMAT, Stored};
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::replica::rows::{Table, Walk};
 
 impl LmdbStore {
     /// Takes the journal into the tables.

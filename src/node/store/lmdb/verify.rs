@@ -3,9 +3,10 @@
 use super::handle::LmdbStore;
 use crate::store::damage::Damage;
 use crate::store::interface::{Store, StoreError};
+use gaggle_engine::replica::digest::DigestSum;
 use gaggle_engine::replica::log::missing_entries;
-use gaggle_engine::service::rows::{Table, Walk};
-use gaggle_engine::service::{DigestSum, commit};
+use gaggle_engine::replica::rows::{Table, Walk};
+use gaggle_engine::service;
 
 /// The rows between two checks of the lease.
 const ROWS_PER_CHECK: u64 = 1_024;
@@ -29,7 +30,7 @@ impl LmdbStore {
                     if leased.is_ok() { Walk::On } else { Walk::Stop }
                 });
             }
-            is_whole = sum.digest() == commit::store_state(rows).digest && missing_entries(rows) == 0;
+            is_whole = sum.digest() == service::store_state(rows).digest && missing_entries(rows) == 0;
         })?;
         leased.map_err(|error| StoreError::Full(error.to_string()))?;
         if is_whole { Ok(count) } else { Err(self.damaged(&Damage::new("rows are missing or outdated"))) }

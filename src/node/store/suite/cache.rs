@@ -1,5 +1,6 @@
 //! Timelines, profiles and notifications are the same with the cache and without, whatever is written between them.
 
+use gaggle_protocol::model::requests::query::PostsQuery;
 use proptest::prelude::*;
 
 use super::{begin, with_journal, writer};
@@ -7,20 +8,24 @@ use crate::store::Store;
 use gaggle_base::id::{EntryId, Origin, PublicKey, RequestId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
-use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::answer::{QueryRequest, answer};
-use gaggle_engine::service::cache::Cache;
-use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId};
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::PostId;
-use gaggle_engine::service::query::{PostList, Query, Question};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::rows::{Limited, Rows};
-use gaggle_engine::service::set::{Setting, Value};
-use gaggle_engine::service::trim::RetentionLimits;
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::dispatch::query::QueryRequest;
+use gaggle_engine::replica::caching::cache::Cache;
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::rows::{Limited, Rows};
+use gaggle_engine::replica::trim::RetentionLimits;
+use gaggle_engine::service;
+use gaggle_engine::service::{Write, WriteId};
+use gaggle_engine::social::tables::schema::Entry;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query as model;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::users::account::Register;
 
 const NAMES: [&str; 3] = ["ann", "bob", "eve"];
 
@@ -28,8 +33,8 @@ fn key(who: usize) -> PublicKey {
     PublicKey([u8::try_from(who).unwrap(); 32])
 }
 
-fn ask(key: PublicKey, id: RequestId, op: WriteOp) -> Write {
-    Write::Request(WriteRequest { key, id, op, rules: Default::default() })
+fn ask(key: PublicKey, id: RequestId, op: Operation) -> Write {
+    Write::Operation(OperationRequest::from_parts(key, id, op, Default::default()))
 }
 
 /// A user at another host registered this name earlier.
@@ -43,8 +48,10 @@ fn earlier_claim(name: &str) -> Write {
         request: name.parse().unwrap(),
         after: VersionVector::new(),
         payload: Payload::Register(Register { key, name: name.parse().unwrap() }),
+        backdated: None,
+        is_late_act: false,
     };
-    Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![entry.encode()] })
+    Write::Batch(EntryBatch { origin, from: Seq(1), entries: vec![gaggle_base::convert::encode(&entry)] })
 }
 
 /// The users' operations, many of which are rejected.
@@ -55,10 +62,10 @@ struct Script {
 }
 
 impl Script {
-    fn ask(&mut self, key: PublicKey, op: WriteOp) -> Write {
+    fn ask(&mut self, key: PublicKey, op: Operation) -> Write {
         self.requests += 1;
         let id: RequestId = self.requests.to_string().parse().unwrap();
-        if matches!(op, WriteOp::Post(_)) {
+        if matches!(op, Operation::Post(_)) {
             self.posts.push(PostId { author: UserId::of(&key), request: id.clone() });
         }
         ask(key, id, op)
@@ -67,9 +74,9 @@ impl Script {
     /// All users have registered, followed each other and posted.
     fn beginning(&mut self) -> Vec<Write> {
         let everybody = || NAMES.into_iter().enumerate();
-        let names = everybody().map(|(who, name)| (who, WriteOp::register(name.parse().unwrap())));
-        let joins = everybody().flat_map(|(who, _)| NAMES.map(|name| (who, WriteOp::join(name))));
-        let posts = everybody().map(|(who, name)| (who, WriteOp::post(name.parse().unwrap())));
+        let names = everybody().map(|(who, name)| (who, Operation::register(name.parse().unwrap())));
+        let joins = everybody().flat_map(|(who, _)| NAMES.map(|name| (who, Operation::follow(name))));
+        let posts = everybody().map(|(who, name)| (who, Operation::post(name.parse().unwrap())));
         names.chain(joins).chain(posts).map(|(who, op)| self.ask(key(who), op)).collect()
     }
 
@@ -81,16 +88,16 @@ impl Script {
         let op = match what {
             0 => return earlier_claim(name),
             1 => return Write::Trim(RetentionLimits { since: Hlc::ZERO, posts: Some(8), rows_min: 1 }),
-            2 => return self.ask(operator_key(), WriteOp::set_person(Setting::Suspend, name, value)),
-            3 => return self.ask(operator_key(), WriteOp::set_post(Setting::Remove, post, value)),
-            4 => WriteOp::set_person(Setting::Join, name, value),
-            5 => WriteOp::set_person(Setting::Mute, name, value),
-            6 | 7 => WriteOp::set_post(Setting::Like, post, value),
-            8 | 9 => WriteOp::set_post(Setting::Boost, post, value),
-            10 | 11 => WriteOp::edit(post, text),
-            12 | 13 => WriteOp::delete(post),
-            14 | 15 => WriteOp::reply(post, text),
-            _ => WriteOp::post(text),
+            2 => return self.ask(operator_key(), Operation::set_account(Collection::Suspend, name, value)),
+            3 => return self.ask(operator_key(), Operation::set_post(Collection::Remove, post, value)),
+            4 => Operation::set_account(Collection::Follow, name, value),
+            5 => Operation::set_account(Collection::Mute, name, value),
+            6 | 7 => Operation::set_post(Collection::Like, post, value),
+            8 | 9 => Operation::set_post(Collection::Boost, post, value),
+            10 | 11 => Operation::edit(post, text),
+            12 | 13 => Operation::delete(post),
+            14 | 15 => Operation::reply(post, text),
+            _ => Operation::post(text),
         };
         self.ask(key(who), op)
     }
@@ -98,16 +105,15 @@ impl Script {
 
 /// Readers are not shown the last entries yet, and the first attempt may look at too few rows.
 fn compare(cache: &mut Cache, rows: &dyn Rows, who: usize, chance: usize) {
-    let held = commit::store_state(rows).vector;
+    let held = service::store_state(rows).vector;
     let shown = held.iter().map(|(origin, seq)| (origin, Seq(seq.0.saturating_sub(chance as u64 % 3)))).collect();
-    let question = Question::Timeline { of: PostList::Home, limit: 20, since: None, before: None, after: None };
-    let query = Query { user: UserId::of(&key(who)), question };
-    let _ = cache.answer(&Limited::new(rows, chance), &shown, Readers::Everybody, &query);
-    let cached = cache.answer(rows, &shown, Readers::Everybody, &query);
-    assert_eq!(cached, answer(rows, &shown, Readers::Everybody, &query));
-    let mut request = QueryRequest::of_v1(query, shown, Readers::Everybody);
-    let notifications = model::Query::new_notifications(model::ReadOnes::Included, None, 20);
-    for query in [model::Query::Profiles(NAMES.map(str::to_owned).into()), model::Query::Profile(None), notifications] {
+    let home = Query::Posts(PostsQuery::newest(Timeline::Home, 20));
+    let mut request = QueryRequest::new(UserId::of(&key(who)), home, Readers::Everybody, shown);
+    let _ = request.evaluate_cached(&Limited::new(rows, chance), cache);
+    assert_eq!(request.evaluate_cached(rows, cache), request.evaluate(rows));
+
+    let notifications = Query::Notifications { read: model::ReadOnes::Included, before: None, limit: 20 };
+    for query in [Query::Profiles(NAMES.map(str::to_owned).into()), Query::Profile(None), notifications] {
         request.query = query;
         cache.shrink_to(chance << 10);
         assert_eq!(request.evaluate_cached(rows, cache), request.evaluate(rows));
@@ -130,7 +136,7 @@ proptest! {
         };
         store.commit(epoch, Wall(1_000), begin(1)).unwrap();
         if steps.len().is_multiple_of(2) {
-            commit(vec![Write::RaiseVersion(gaggle_base::capability::CARDS), Write::Index]);
+            commit(vec![Write::Index]);
         }
         commit(script.beginning());
         for (what, who, chance) in steps {

@@ -38,7 +38,7 @@ fn try_clone(version: u16, prepare: fn(&LmdbStore, &LmdbStore), in_transit: fn(&
     let clone = LmdbStore::open(&data.0, &own).unwrap();
     assert_eq!(store_state(&clone), StoreState { origin: None, ..store_state(&donor) });
     assert!(Table::ALL[1..].iter().all(|table| clone.all(*table) == donor.all(*table)));
-    clone.read(&mut |rows| assert_eq!(commit::writer(rows), None)).unwrap();
+    clone.read(&mut |rows| assert_eq!(gaggle_engine::replica::meta::writer(rows), None)).unwrap();
     Ok(())
 }
 

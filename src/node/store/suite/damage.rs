@@ -6,7 +6,7 @@ use super::{LmdbStore, RowStore, Store, Table, begin, identity, lmdb, requests, 
 use crate::store::{DataFolder, OpenFailure, Scrub, StoreIdentity, carve};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::rows::{Rows, Walk};
+use gaggle_engine::replica::rows::{Rows, Walk};
 
 #[test]
 fn the_scrub_reaches_the_last_row_in_small_steps_across_restarts() {

@@ -11,10 +11,12 @@ use super::formats::{Dump, ask, commit, from_text, identity, mark, open, shown};
 use crate::store::lmdb::create_early;
 use crate::store::{LmdbStore, Store, StoreIdentity};
 use gaggle_base::id::Epoch;
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::service::commit::{StoreState, Write, store_state};
-use gaggle_engine::service::rows::Table;
-use gaggle_engine::service::snapshot::{Part, read_chunk};
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::replica::rows::Table;
+use gaggle_engine::replica::snapshot::Part;
+use gaggle_engine::service::read_chunk;
+use gaggle_engine::service::{Write, store_state};
+use gaggle_protocol::model::requests::operation::Operation;
 
 /// What users saw, and the rows.
 fn fixture(name: &str) -> (Vec<String>, Dump) {
@@ -67,10 +69,10 @@ fn a_request_that_is_retried_after_the_migration_has_no_second_effect() {
         Write::SetOrigin(gaggle_base::id::Origin { host: identity().host, incarnation: 9 }),
     );
     let before = state(&store).vector;
-    commit(&store, epoch, 31_000_000, ask(1, "a-3", WriteOp::post("hello, bob".parse().unwrap())));
-    commit(&store, epoch, 32_000_000, ask(1, "a-2", WriteOp::join("bob")));
+    commit(&store, epoch, 31_000_000, ask(1, "a-3", Operation::post("hello, bob".parse().unwrap())));
+    commit(&store, epoch, 32_000_000, ask(1, "a-2", Operation::follow("bob")));
     assert_eq!(state(&store).vector, before);
-    commit(&store, epoch, 33_000_000, ask(1, "a-9", WriteOp::post("new".parse().unwrap())));
+    commit(&store, epoch, 33_000_000, ask(1, "a-9", Operation::post("new".parse().unwrap())));
     assert_ne!(state(&store).vector, before);
 }
 

@@ -7,6 +7,7 @@
 //! Formats 1 and 3 must also equal, byte for byte, what this version writes. If it does not, the disk format has
 //! changed: add a new number and a new file, and keep reading the old ones. Recorded files never change.
 
+use gaggle_protocol::model::requests::query::PostsQuery;
 use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
@@ -17,18 +18,24 @@ use crate::store::{LmdbStore, Packing, Store, StoreIdentity};
 use gaggle_base::id::{EntryId, Epoch, Origin, PublicKey, Seq, UserId, VersionVector};
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_base::topology::Readers;
-use gaggle_engine::service::admission::{WriteOp, WriteRequest};
-use gaggle_engine::service::answer;
-use gaggle_engine::service::commit::{self, EntryBatch, Write, WriteId, WriteOutcome, WriterMark};
-use gaggle_engine::service::digest_of;
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::Post;
-use gaggle_engine::service::query::{Answer, ListPart, PostList, Query, Question};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::rows::{Rows, RowsMut, Table};
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
-use gaggle_engine::service::trim::RetentionLimits;
+use gaggle_engine::dispatch::admission::OperationRequest;
+use gaggle_engine::dispatch::query::QueryRequest;
+use gaggle_engine::replica::digest::digest_of;
+use gaggle_engine::replica::log::EntryBatch;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::replica::rows::{Rows, RowsMut, Table};
+use gaggle_engine::replica::trim::RetentionLimits;
+use gaggle_engine::service;
+use gaggle_engine::service::{Write, WriteId, WriteOutcome};
+use gaggle_engine::social::tables::schema::Entry;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{ListPart, Query, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::account::Register;
 
 pub(super) fn open(folder: &Path) -> LmdbStore {
     LmdbStore::open(folder, &identity()).unwrap()
@@ -56,8 +63,8 @@ pub(super) fn commit(store: &LmdbStore, epoch: Epoch, wall: u64, write: Write) {
     assert!(matches!(wrote, WriteOutcome::Done | WriteOutcome::Request(Ok(_))), "{wrote:?}");
 }
 
-pub(super) fn ask(number: u8, id: &str, op: WriteOp) -> Write {
-    Write::Request(WriteRequest { key: key(number), id: id.parse().unwrap(), op, rules: Default::default() })
+pub(super) fn ask(number: u8, id: &str, op: Operation) -> Write {
+    Write::Operation(OperationRequest::from_parts(key(number), id.parse().unwrap(), op, Default::default()))
 }
 
 /// Entries of another host. One claims a name that is taken here.
@@ -65,14 +72,28 @@ fn foreign() -> EntryBatch {
     let origin = origin("lenss4");
     let ops = [
         Payload::Register(Register { key: key(3), name: "ANN".parse().unwrap() }),
-        Payload::Post(Post::new("from the other side".parse().unwrap())),
-        Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(UserId::of(&key(1))), value: Value::On }),
+        Payload::Post(Post::from_parts("from the other side".parse().unwrap(), Default::default())),
+        Payload::Record(Record {
+            collection: Collection::Follow,
+            key: RecordKey::Account(UserId::of(&key(1))),
+            value: Value::On,
+        }),
     ];
     let entries = ops.into_iter().zip(1..).map(|(op, seq)| {
         let id = EntryId { origin, seq: Seq(seq) };
         let hlc = Hlc::at(Wall(5_000_000 + seq));
         let request = format!("there-{seq}").parse().unwrap();
-        Entry { id, hlc, user: UserId::of(&key(3)), request, after: VersionVector::new(), payload: op }.encode()
+        let after = VersionVector::new();
+        gaggle_base::convert::encode(&Entry {
+            id,
+            hlc,
+            user: UserId::of(&key(3)),
+            request,
+            after,
+            payload: op,
+            backdated: None,
+            is_late_act: false,
+        })
     });
     EntryBatch { origin, from: Seq(1), entries: entries.collect() }
 }
@@ -81,16 +102,16 @@ fn foreign() -> EntryBatch {
 fn fill(store: &LmdbStore) {
     let epoch = store.take_epoch(&mark()).unwrap().epoch;
     let here = origin("lenss3");
-    let name = |name: &str| WriteOp::register(name.parse().unwrap());
-    let post = |text: &str| WriteOp::post(text.parse().unwrap());
+    let name = |name: &str| Operation::register(name.parse().unwrap());
+    let post = |text: &str| Operation::post(text.parse().unwrap());
     let writes = [
         Write::SetOrigin(here),
         ask(1, "a-1", name("ann")),
         ask(2, "b-1", name("Bob")),
-        ask(1, "a-2", WriteOp::join("bob")),
+        ask(1, "a-2", Operation::follow("bob")),
         ask(2, "b-2", post("hello, ann: é")),
-        ask(2, "b-3", WriteOp::join("ann")),
-        ask(2, "b-4", WriteOp::leave("ann")),
+        ask(2, "b-3", Operation::follow("ann")),
+        ask(2, "b-4", Operation::unfollow("ann")),
         Write::Batch(foreign()),
         ask(1, "a-3", post("hello, bob")),
         Write::Truncate([(here, Seq(2))].into_iter().collect()),
@@ -100,9 +121,9 @@ fn fill(store: &LmdbStore) {
     }
     // Rows that remain of removed posts.
     let id = "00000000-0010-7000-8000-000000000000";
-    commit(store, epoch, 20_000_000, ask(2, id, WriteOp::post("an id that is forgotten".parse().unwrap())));
+    commit(store, epoch, 20_000_000, ask(2, id, Operation::post("an id that is forgotten".parse().unwrap())));
     let day = micros(DAY);
-    commit(store, epoch, 8 * day + 10_000_000, ask(1, "a-4", WriteOp::post("kept".parse().unwrap())));
+    commit(store, epoch, 8 * day + 10_000_000, ask(1, "a-4", Operation::post("kept".parse().unwrap())));
     let keep = RetentionLimits { since: Hlc::at(Wall(8 * day + 5_000_000)), posts: None, rows_min: 1 };
     commit(store, epoch, 9 * day, Write::Trim(keep));
 }
@@ -111,20 +132,27 @@ fn fill(store: &LmdbStore) {
 pub(super) fn shown(store: &LmdbStore) -> Vec<String> {
     let mut lines = Vec::new();
     let reader = &mut |rows: &dyn Rows| {
-        let store_state = commit::store_state(rows);
+        let store_state = service::store_state(rows);
         assert_eq!(store_state.digest, digest_of(rows), "the digest is that of the rows");
         lines.push(format!("store_state {:?} {:?} {:?}", store_state.epoch, store_state.vector, store_state.cut));
         for number in 1..=3 {
             let user = UserId::of(&key(number));
             let parts = [ListPart::Users, ListPart::Joined, ListPart::JoinedBy];
-            let lists = parts.map(|part| Question::List { part, after: String::new() });
-            let timeline = Question::Timeline { of: PostList::Home, limit: 20, since: None, before: None, after: None };
+            let lists = parts.map(|part| Query::Names { part, after: String::new() });
+            let timeline = Query::Posts(PostsQuery {
+                of: Timeline::Home,
+                limit: 20,
+                since: None,
+                before: None,
+                after: None,
+                floor: None,
+            });
             for question in lists.into_iter().chain([timeline]) {
-                let query = Query { user, question };
+                let request = QueryRequest::new(user, question, Readers::Everybody, store_state.vector.clone());
                 #[expect(clippy::wildcard_enum_match_arm, reason = "nothing else was asked")]
-                let line = match answer::answer(rows, &store_state.vector, Readers::Everybody, &query).unwrap() {
-                    Answer::Names { names, .. } => format!("person {number} names {names:?}"),
-                    Answer::Posts { posts, .. } => {
+                let line = match request.evaluate(rows).unwrap() {
+                    QueryResponse::Names { names, .. } => format!("person {number} names {names:?}"),
+                    QueryResponse::Posts { posts, .. } => {
                         let posts: Vec<_> = posts.iter().map(|post| (&post.author, &post.text)).collect();
                         format!("person {number} posts {posts:?}")
                     }
@@ -192,7 +220,7 @@ fn check_recorded(folder: &Path, expected: &[String]) {
     let store = open(folder);
     assert_eq!(shown(&store), expected);
     let epoch = store.take_epoch(&mark()).unwrap().epoch;
-    commit(&store, epoch, 90 << 32, ask(1, "new", WriteOp::post("and on".parse().unwrap())));
+    commit(&store, epoch, 90 << 32, ask(1, "new", Operation::post("and on".parse().unwrap())));
     let last = shown(&store);
     assert!(last.iter().any(|line| line.starts_with("person 1 posts") && line.contains("and on")), "{last:#?}");
 }

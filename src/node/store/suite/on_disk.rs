@@ -15,8 +15,9 @@ use super::{
 };
 use super::{RowStore, Table, ascending, begin, identity, lmdb, requests, writer};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_engine::service::commit::{Write, WriteId, WriteOutcome, WriterMark};
-use gaggle_engine::service::trim::RetentionLimits;
+use gaggle_engine::replica::meta::WriterMark;
+use gaggle_engine::replica::trim::RetentionLimits;
+use gaggle_engine::service::{Write, WriteId, WriteOutcome};
 
 #[test]
 fn the_epoch_survives_a_restart() {

@@ -1,5 +1,6 @@
 //! Tests of packed rows: against a model, in a migration, after a kill, and with damage.
 
+use gaggle_protocol::model::requests::operation::Operation;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -10,10 +11,9 @@ use super::on_disk::{CHILD_FOLDER, CHILD_MARK, reported, start_child};
 use super::{Found, Options, RowStore, ascending, descending, identity, with_journal};
 use crate::store::{BackupReader, LmdbStore, Packing, Store, StoreError, carve, restore_rows, write_backup};
 use gaggle_base::id::Epoch;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_engine::service::commit::Write;
-use gaggle_engine::service::rows::{RowsMut, Table};
+use gaggle_engine::replica::rows::{RowsMut, Table};
+use gaggle_engine::service::Write;
 
 /// A store that takes every commit into its tables, and packs even small ones.
 fn packing(folder: &Path, plain_rows: u64) -> LmdbStore {
@@ -122,9 +122,9 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
     let store = open();
     dump.iter().for_each(|(table, key, stored)| store.put_raw(*table, key, stored));
     let epoch = store.take_epoch(&formats::mark()).unwrap().epoch;
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_12));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(12));
     let text = "x".repeat(900);
-    let post = |number| formats::ask(1, &format!("n{number}"), super::WriteOp::post(text.parse().unwrap()));
+    let post = |number| formats::ask(1, &format!("n{number}"), Operation::post(text.parse().unwrap()));
     let posts = (0..500).map(|number| (super::WriteId(number), post(number))).collect();
     store.commit(epoch, Wall(90 << 40), posts).unwrap();
     let state = |store: &LmdbStore| {
@@ -137,7 +137,7 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
     assert!(posts > 500);
     assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
 
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(limits::VERSION_13));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(13));
     assert_eq!(store.format(), 3);
     drop(store);
     let mut steps = 0;

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use super::packed::put_numbers;
 use super::{Options, ascending, descending, identity};
 use crate::store::{LmdbStore, Store};
-use gaggle_engine::service::rows::{Table, Walk};
+use gaggle_engine::replica::rows::{Table, Walk};
 
 /// Six or seven rows fill a page.
 const ROWS: u16 = 6_000;

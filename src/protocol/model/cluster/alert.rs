@@ -2,29 +2,61 @@
 
 use minicbor::{Decode, Encode};
 
+use gaggle_base::id::ProcessId;
 use gaggle_base::id::{HostId, UserId, UserName};
 use gaggle_base::time::Wall;
 
 /// A line of `gaggle status`, with an identity that survives changes of the figures in it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
 pub struct ActiveAlarm {
     /// A code and what it is about, such as `host_down b`. Alarms with the same key are one incident.
+    #[n(0)]
     pub key: String,
     /// The host without which nobody can tell whether the problem persists.
+    #[n(1)]
     pub host: Option<HostId>,
     /// The problem, a colon, and what to do.
+    #[n(2)]
     pub text: String,
+    #[n(3)]
+    pub kind: Option<AlarmKind>,
+}
+
+/// What an alarm is about, for the alarms that another process or a command acts on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub enum AlarmKind {
+    #[n(0)]
+    HostDown(#[n(0)] HostId),
+    /// The host lacks entries that others have.
+    #[n(1)]
+    Lag(#[n(0)] HostId),
+    /// The gateway reports why it does not serve.
+    #[n(2)]
+    Gateway(#[n(0)] ProcessId),
+    /// The hosts' clocks differ, or new posts get wrong dates.
+    #[n(3)]
+    Clocks,
+    /// The reporting host cannot connect to this host's gateway.
+    #[n(4)]
+    GatewayBlocked(#[n(0)] HostId),
 }
 
 impl ActiveAlarm {
+    /// The same alarm with a kind.
+    #[must_use]
+    pub fn of_kind(self, kind: AlarmKind) -> Self {
+        Self { kind: Some(kind), ..self }
+    }
+
     /// An alarm that depends on no single host.
     pub fn new(key: impl Into<String>, text: impl Into<String>) -> Self {
-        Self { key: key.into(), host: None, text: text.into() }
+        Self { key: key.into(), host: None, text: text.into(), kind: None }
     }
 
     /// An alarm about one host.
     pub fn of_host(code: &str, host: HostId, text: String) -> Self {
-        Self { key: format!("{code} {host}"), host: Some(host), text }
+        Self { key: format!("{code} {host}"), host: Some(host), text, kind: None }
     }
 }
 

@@ -14,7 +14,6 @@ const BLURHASH_BYTES_MAX: usize = 166;
 /// A picture, video or audio file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Attachment {
     /// Its id and its files.
     #[n(0)]
@@ -39,11 +38,9 @@ pub struct Attachment {
     pub focus: Option<(i8, i8)>,
     /// Set in the record of an upload that has no files yet.
     #[n(7)]
-    #[doc(hidden)]
     pub processing: Option<Processing>,
-    /// Set for a short video without sound, which is played in a loop. Since version 17.
+    /// Set for a short video without sound, which is played in a loop.
     #[n(8)]
-    #[doc(hidden)]
     pub is_loop: Option<bool>,
 }
 
@@ -61,7 +58,6 @@ pub struct Processing {
 
 impl Attachment {
     /// An attachment without metadata.
-    #[doc(hidden)]
     pub fn new(files: MediaFiles) -> Self {
         Self {
             files,
@@ -83,7 +79,6 @@ impl Attachment {
     }
 
     /// An upper bound of its encoded size, without encoding it.
-    #[doc(hidden)]
     pub fn content_bytes(&self) -> usize {
         512 + self.description.as_ref().map_or(0, String::len)
     }
@@ -104,7 +99,6 @@ impl Attachment {
     }
 
     /// Rejects invalid metadata.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         self.files.check()?;
         let description = self.description.as_deref().unwrap_or_default();
@@ -152,7 +146,6 @@ pub(crate) fn are_large(attachments: &[Attachment], other_bytes: usize) -> bool 
 }
 
 /// Whether a video or audio file is not alone among them, as it must be in a new post.
-#[doc(hidden)]
 pub fn are_mixed(attachments: &[Attachment]) -> bool {
     attachments.len() > 1 && attachments.iter().any(|attachment| attachment.kind() != "image")
 }

@@ -50,7 +50,6 @@ pub struct MediaId(#[doc(hidden)] pub UserId);
 
 impl MediaId {
     /// The id with these bytes, which the caller draws at random.
-    #[doc(hidden)]
     pub fn new(random: [u8; 16]) -> Self {
         Self(UserId(random))
     }
@@ -75,7 +74,6 @@ positional!(FileHash, MediaId);
 /// A stored file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct FileRef {
     /// The hash of its content.
     #[n(0)]
@@ -91,7 +89,6 @@ pub struct FileRef {
 /// The files of one upload.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct MediaFiles {
     /// The id of the upload.
     #[n(0)]
@@ -106,13 +103,11 @@ pub struct MediaFiles {
 
 impl MediaFiles {
     /// The original and the preview, as far as they exist.
-    #[doc(hidden)]
     pub fn iter(&self) -> impl Iterator<Item = &FileRef> {
         self.original.iter().chain(&self.preview)
     }
 
     /// Rejects what no gateway creates.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         let is_type = |text: &str| {
             let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"/+-.".contains(&byte);

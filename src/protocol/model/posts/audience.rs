@@ -56,7 +56,6 @@ impl Extent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Visibility {
     /// Everybody who may read the site.
     #[default]
@@ -114,7 +113,6 @@ impl FromStr for Visibility {
 /// The readers of a restricted post. It is fixed when the post is written.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Restriction {
     /// [`Visibility::Private`] or [`Visibility::Direct`].
     #[n(0)]
@@ -122,31 +120,26 @@ pub struct Restriction {
     /// The accounts that may read it whether or not they follow the author. Sorted, and without the author.
     #[n(1)]
     pub recipients: Vec<UserId>,
-    /// The root of the author's exclusions when the text was written. No client gets it. Since version 10.
+    /// The root of the author's exclusions when the text was written. No client gets it.
     #[n(210)]
-    #[doc(hidden)]
     pub exclusions: Option<UserId>,
     /// The accounts that edits of a remote post have added as readers, sorted. They do not join its conversation. No entry
     /// has this field.
     #[n(211)]
-    #[doc(hidden)]
     pub guests: Option<Vec<UserId>>,
 }
 
 impl Restriction {
     /// The restriction that is assumed when the real one is unknown: only the author.
-    #[doc(hidden)]
     pub const NOBODY: Self =
         Self { visibility: Visibility::Direct, recipients: Vec::new(), exclusions: None, guests: None };
 
     /// The accounts that may read the post without following its author.
-    #[doc(hidden)]
     pub fn named(&self) -> impl Iterator<Item = UserId> {
         self.recipients.iter().chain(self.guests.iter().flatten()).copied()
     }
 
     /// Adds the accounts that an edit notifies.
-    #[doc(hidden)]
     pub fn invite(&mut self, notified: &[UserId]) {
         for user in notified {
             let guests = self.guests.get_or_insert_default();
@@ -163,7 +156,6 @@ impl Restriction {
     }
 
     /// Rejects a restriction that admission never creates.
-    #[doc(hidden)]
     pub fn check(&self, author: UserId) -> Result<(), &'static str> {
         let is_valid = self.visibility.is_restricted()
             && self.recipients.len() <= limits::POST_RECIPIENTS_MAX

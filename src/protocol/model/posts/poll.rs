@@ -13,7 +13,6 @@ const OPTIONS_BYTES_MAX: usize = 4_000;
 /// A poll as its author wrote it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
 #[cbor(map)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Poll {
     /// The options. In an edit, a poll without options removes the post's poll.
@@ -39,26 +38,22 @@ impl Poll {
     }
 
     /// When it ends, if its post has this timestamp.
-    #[doc(hidden)]
     pub fn end(&self, created: Hlc) -> Wall {
         Wall(created.wall().0.saturating_add(u64::from(self.seconds) * 1_000_000))
     }
 
     /// Identifies the options and the kind of choice. An edit that changes either leaves the earlier votes uncounted.
-    #[doc(hidden)]
     pub fn fingerprint(&self) -> u64 {
         let hash = blake3::derive_key("gaggle poll", &tagged::encode(&(&self.options, self.multiple)));
         hash.iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte))
     }
 
     /// The bytes of its options.
-    #[doc(hidden)]
     pub fn content_bytes(&self) -> usize {
         self.options.iter().map(|option| option.len() + 8).sum()
     }
 
     /// Rejects a poll that no entry may hold.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         let options = &self.options;
         if !(2..=limits::POLL_OPTIONS_MAX).contains(&options.len()) {
@@ -74,7 +69,6 @@ impl Poll {
     }
 
     /// Rejects long options. Only admission counts characters, because that depends on the Unicode version.
-    #[doc(hidden)]
     pub fn check_length(&self) -> Result<(), &'static str> {
         let fits = self.options.iter().all(|option| text::graphemes(option) <= limits::POLL_OPTION_CHARS_MAX);
         if fits { Ok(()) } else { Err("an option of a poll can have at most 100 characters") }
@@ -96,7 +90,6 @@ pub struct Vote {
 /// A poll with its results, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct PollView {
     /// The poll.

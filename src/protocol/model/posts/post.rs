@@ -33,7 +33,6 @@ pub struct PostId {
 
 impl PostId {
     /// The id as part of a table key. No such key is a prefix of another.
-    #[doc(hidden)]
     pub fn key(&self) -> Vec<u8> {
         join([&self.author.0, self.request.as_str().as_bytes(), &[0]])
     }
@@ -77,7 +76,6 @@ positional!(PostId, Presentation);
 
 impl Visibility {
     /// The visibility of a post with this restriction and these display options.
-    #[doc(hidden)]
     pub fn of(restriction: Option<&Restriction>, presentation: Option<&Presentation>) -> Self {
         match restriction {
             Some(restriction) => restriction.visibility,
@@ -90,7 +88,6 @@ impl Visibility {
 /// A request to publish a post.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct NewPost {
     /// The text.
     #[n(0)]
@@ -106,7 +103,6 @@ pub struct NewPost {
     pub visibility: Option<Visibility>,
     /// The original time of an imported post. Its mentions add no recipients, and no stream delivers it.
     #[n(90)]
-    #[doc(hidden)]
     pub created: Option<Hlc>,
     /// The names of recipients besides the accounts that the text mentions. Only restricted posts have recipients.
     #[n(4)]
@@ -129,22 +125,19 @@ pub struct NewPost {
     pub local_only: Option<bool>,
     /// Set in the post of a remote account.
     #[n(240)]
-    #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
-    /// The app that sends it. Since cluster version 16.
+    /// The app that sends it.
     #[n(60)]
-    #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
-    /// `Some(true)` if its text is Markdown. Since cluster version 17.
+    /// `Some(true)` if its text is Markdown.
     #[n(22)]
     pub is_markdown: Option<bool>,
-    /// `Some(true)` keeps it from visitors and other servers. Since cluster version 17.
+    /// `Some(true)` keeps it from visitors and other servers.
     #[n(242)]
     pub members_only: Option<bool>,
     /// The key of its [alias](crate::model::former::Alias), if a takeover imports it. It may then federate. Since cluster
     /// version 17.
     #[n(243)]
-    #[doc(hidden)]
     pub former: Option<UserId>,
 }
 
@@ -177,13 +170,11 @@ impl NewPost {
     }
 
     /// Whether only a process of version 17 understands it.
-    #[doc(hidden)]
     pub fn needs_version_17(&self) -> bool {
         self.is_markdown.is_some() || self.members_only.is_some() || self.former.is_some()
     }
 
     /// The display options that it is stored with at a visibility. "Unlisted" is stored as one of them.
-    #[doc(hidden)]
     pub fn presentation_for(&self, visibility: Visibility) -> Option<Box<Presentation>> {
         let mut presentation = self.presentation.clone();
         if visibility == Visibility::Unlisted {
@@ -195,7 +186,6 @@ impl NewPost {
 
 /// A post as it is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Post {
     /// The text.
     pub text: PostText,
@@ -210,7 +200,6 @@ pub struct Post {
 /// The tagged fields of a stored post. A post without any is stored in the version 1 format, byte for byte.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct PostExtension {
     /// Its readers, if it is followers-only or direct.
     #[n(0)]
@@ -223,7 +212,6 @@ pub struct PostExtension {
     pub attachments: Option<Vec<Attachment>>,
     /// The timestamp of an imported post, which replaces that of its entry.
     #[n(90)]
-    #[doc(hidden)]
     pub created: Option<Hlc>,
     /// The files that edits have dropped, which the edit history still shows. No entry has this field.
     #[n(3)]
@@ -239,50 +227,41 @@ pub struct PostExtension {
     pub quote_policy: Option<QuotePolicy>,
     /// The rules by which its text is parsed, unless those of the first release apply.
     #[n(20)]
-    #[doc(hidden)]
     pub syntax: Option<Syntax>,
     /// Set if other servers may know it.
     #[n(240)]
-    #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
     /// The app that wrote it.
     #[n(60)]
-    #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
     /// Set if it was written in Markdown.
     #[n(22)]
-    #[doc(hidden)]
     pub markup: Option<Box<Markup>>,
     /// `Some(true)` if only the site's accounts may read it. A restricted post has it since cluster version 18.
     #[n(242)]
     pub members_only: Option<bool>,
     /// The key of its [alias](crate::model::former::Alias), if it was written at a former server.
     #[n(243)]
-    #[doc(hidden)]
     pub former: Option<UserId>,
 }
 
 impl PostExtension {
     /// The text of its post, with the rules by which that is parsed.
-    #[doc(hidden)]
     pub fn written<'a>(&'a self, text: &'a str) -> Written<'a> {
         Written { text, syntax: self.syntax.unwrap_or_default(), markup: self.markup.as_deref() }
     }
 
     /// Whether another server wrote the post.
-    #[doc(hidden)]
     pub fn is_remote(&self) -> bool {
         self.federated.as_ref().is_some_and(|federated| federated.remote.is_some())
     }
 
     /// Whether no field is set.
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
     /// The cluster version since which every process understands the fields that are set.
-    #[doc(hidden)]
     pub fn since(&self) -> u16 {
         let has_exclusions = self.restriction.as_ref().is_some_and(|restriction| restriction.exclusions.is_some());
         let has_embeds = self.poll.is_some() || self.quote.is_some() || self.quote_policy.is_some();
@@ -291,13 +270,12 @@ impl PostExtension {
             || self.former.is_some()
             || self.syntax == Some(Syntax::LongNames);
         let versions = [
-            (is_new || attachment::need_version_17(self.attachments.as_deref().unwrap_or_default()))
-                .then_some(limits::VERSION_17),
-            self.app.is_some().then_some(limits::VERSION_16),
+            (is_new || attachment::need_version_17(self.attachments.as_deref().unwrap_or_default())).then_some(17),
+            self.app.is_some().then_some(16),
             self.federated.as_deref().map(Federated::since),
-            has_exclusions.then_some(limits::VERSION_10),
-            (has_embeds || self.created.is_some()).then_some(limits::VERSION_7),
-            (self.attachments.is_some() || self.syntax.is_some()).then_some(limits::VERSION_6),
+            has_exclusions.then_some(10),
+            (has_embeds || self.created.is_some()).then_some(7),
+            (self.attachments.is_some() || self.syntax.is_some()).then_some(6),
             (!self.is_empty()).then_some(AUDIENCES_SINCE),
         ];
         versions.into_iter().flatten().max().unwrap_or(0)
@@ -326,19 +304,16 @@ impl Post {
     /// The restriction as the subject of the post's request and index rows; empty if everybody may read the post.
     ///
     /// The subject outlives a delete, so a stream can still decide who may learn of that.
-    #[doc(hidden)]
     pub fn subject(&self) -> Vec<u8> {
         self.extension.restriction.as_ref().map(tagged::encode).unwrap_or_default()
     }
 
     /// The inverse of [`Self::subject`]. Unreadable bytes admit nobody.
-    #[doc(hidden)]
     pub fn restriction_in(subject: &[u8]) -> Option<Restriction> {
         (!subject.is_empty()).then(|| tagged::decode(subject).unwrap_or(Restriction::NOBODY))
     }
 
     /// Its text, with the rules by which that is parsed.
-    #[doc(hidden)]
     pub fn written(&self) -> Written<'_> {
         self.extension.written(self.text.as_str())
     }
@@ -349,19 +324,16 @@ impl Post {
     }
 
     /// Its content warning; empty if it has none.
-    #[doc(hidden)]
     pub fn warning(&self) -> &str {
         self.presentation.as_ref().and_then(|options| options.warning.as_ref()).map_or("", PostText::as_str)
     }
 
     /// Whether its text and warning have more code points than a process before version 6 accepts.
-    #[doc(hidden)]
     pub fn is_long(&self) -> bool {
         self.text.as_str().chars().chain(self.warning().chars()).nth(limits::POST_CHARS_MAX).is_some()
     }
 
     /// Rejects a post that is too large, with its content warning, or has an invalid audience.
-    #[doc(hidden)]
     pub fn check(&self, author: UserId) -> Result<(), &'static str> {
         if self.is_long() {
             check_long(&self.text, self.presentation.as_deref(), self.extension.syntax)?;
@@ -374,7 +346,6 @@ impl Post {
     }
 
     /// Whether a process before version 16 rejects it for its size.
-    #[doc(hidden)]
     pub fn is_large(&self) -> bool {
         let PostExtension { attachments, poll, quote, restriction, .. } = &self.extension;
         let texts = text_bytes(&self.text, self.presentation.as_deref());
@@ -389,7 +360,6 @@ impl Post {
     }
 
     /// The files of all versions of the post. It holds them until it is deleted.
-    #[doc(hidden)]
     pub fn media_files(&self) -> impl Iterator<Item = &MediaFiles> {
         let current = self.extension.attachments.iter().flatten().map(|attachment| &attachment.files);
         current.chain(self.extension.replaced.iter().flatten())
@@ -397,7 +367,6 @@ impl Post {
 
     /// The post after an edit.
     #[must_use]
-    #[doc(hidden)]
     pub fn revised(mut self, change: &Change) -> Self {
         if change.is_late_parent() {
             if self.reply_to.is_none() {
@@ -466,7 +435,6 @@ fn text_bytes(text: &PostText, presentation: Option<&Presentation>) -> usize {
 /// An edit or a delete of a post.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Revision {
     /// The post.
     #[n(0)]
@@ -479,7 +447,6 @@ pub struct Revision {
 /// What a revision changes. The audience never changes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Change {
     /// The new text; `None` deletes the post.
     #[n(0)]
@@ -495,47 +462,34 @@ pub struct Change {
     pub poll: Option<Box<Poll>>,
     /// Makes a delete keep the attachments as uploads, whose ids derive from this random one. No entry has this field.
     #[n(3)]
-    #[doc(hidden)]
     pub redraft: Option<MediaId>,
-    /// Set by the server if the client gets only the start of a long post. No entry has this field.
-    #[n(4)]
-    #[doc(hidden)]
-    pub sees_only_start: Option<bool>,
     /// The rules by which the new text is parsed. Admission sets this field and the following ones.
     #[n(20)]
-    #[doc(hidden)]
     pub syntax: Option<Syntax>,
     /// The accounts that the new text mentions, and that no earlier version has notified. Of a restricted post, they
     /// are the [guests](Restriction::guests), which its delete names again.
     #[n(21)]
-    #[doc(hidden)]
     pub notifies: Option<Vec<UserId>>,
     /// What a deleted post replied to, which keeps its thread connected. With a text, see [`Self::is_late_parent`].
     #[n(22)]
-    #[doc(hidden)]
     pub parent: Option<PostId>,
-    /// Who may know of a restricted post that was imported only as its delete. Since version 10.
+    /// Who may know of a restricted post that was imported only as its delete.
     #[n(190)]
-    #[doc(hidden)]
     pub restriction: Option<Box<Restriction>>,
-    /// The root of the author's exclusions at an edit of a restricted post. Since version 10.
+    /// The root of the author's exclusions at an edit of a restricted post.
     #[n(210)]
-    #[doc(hidden)]
     pub exclusions: Option<UserId>,
     /// Replaces that of the post. In a request of a local account, any value shares the post with other servers.
     #[n(240)]
-    #[doc(hidden)]
     pub federated: Option<Box<Federated>>,
-    /// Whether the new text is Markdown; `None` keeps the post's format. No entry has this field. Since version 17.
+    /// Whether the new text is Markdown; `None` keeps the post's format. No entry has this field.
     #[n(24)]
     pub is_markdown: Option<bool>,
     /// What admission has made of a new text in Markdown.
     #[n(23)]
-    #[doc(hidden)]
     pub markup: Option<Box<Markup>>,
     /// Set in the delete of a post for members only, so that nobody else learns of that.
     #[n(242)]
-    #[doc(hidden)]
     pub members_only: Option<bool>,
 }
 
@@ -546,13 +500,11 @@ impl Change {
     }
 
     /// Whether it is no edit, and only gives a remote reply the parent that arrived after it. Its text is ignored.
-    #[doc(hidden)]
     pub fn is_late_parent(&self) -> bool {
         !self.is_delete() && self.parent.is_some()
     }
 
     /// The change as a client requested it, without what admission adds or consumes.
-    #[doc(hidden)]
     pub fn requested(&self) -> Self {
         Self {
             text: self.markup.as_ref().map_or_else(|| self.text.clone(), |markup| Some(markup.source.clone())),
@@ -560,7 +512,6 @@ impl Change {
             markup: None,
             members_only: None,
             redraft: None,
-            sees_only_start: None,
             syntax: None,
             notifies: None,
             parent: None,
@@ -591,31 +542,29 @@ impl Change {
     }
 
     /// The cluster version since which every process understands it.
-    #[doc(hidden)]
     pub fn since(&self) -> u16 {
         if self.needs_version_17() {
-            return limits::VERSION_17;
+            return 17;
         }
         if self.is_large() {
-            return limits::VERSION_16;
+            return 16;
         }
         if self.is_late_parent() {
-            return limits::VERSION_14;
+            return 14;
         }
         if let Some(federated) = &self.federated {
             return federated.since();
         }
         if self.restriction.is_some() || self.exclusions.is_some() {
-            return limits::VERSION_10;
+            return 10;
         }
         if self.poll.is_some() {
-            return limits::VERSION_7;
+            return 7;
         }
-        if self.is_tagged() { limits::VERSION_6 } else { 1 }
+        if self.is_tagged() { 6 } else { 1 }
     }
 
     /// Rejects what admission never creates.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), &'static str> {
         let notified = self.notifies.as_ref().map_or(0, Vec::len);
         if notified > limits::POST_TOPICS_MAX {
@@ -675,8 +624,6 @@ struct ReadableChange {
     poll: Option<Box<Poll>>,
     #[serde(skip)]
     redraft: Option<MediaId>,
-    #[serde(skip)]
-    sees_only_start: Option<bool>,
     #[serde(skip)]
     syntax: Option<Syntax>,
     #[serde(skip)]

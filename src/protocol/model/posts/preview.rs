@@ -11,7 +11,6 @@ const LINK_BYTES_MAX: usize = 1_000;
 /// The title, description and picture of a linked page.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct LinkPreview {
     /// The link, as the post has it.
     #[n(0)]
@@ -25,14 +24,13 @@ pub struct LinkPreview {
     /// The name of its site, or an empty string.
     #[n(3)]
     pub site: String,
-    /// A scaled-down copy of the page's picture. Its files belong to the operators. Since cluster version 10.
+    /// A scaled-down copy of the page's picture. Its files belong to the operators.
     #[n(230)]
     pub image: Option<Attachment>,
 }
 
 impl LinkPreview {
     /// The bytes of its texts and of its picture's metadata.
-    #[doc(hidden)]
     pub fn content_bytes(&self) -> usize {
         let image = self.image.as_ref().map_or(0, Attachment::content_bytes);
         image + self.url.len() + self.title.len() + self.description.len() + self.site.len()

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum QuotePolicy {
     /// Everybody.
     #[default]
@@ -25,7 +24,6 @@ pub enum QuotePolicy {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum QuoteState {
     /// The post is included.
     #[n(0)]

@@ -23,10 +23,9 @@ use gaggle_base::time::{Hlc, Wall, micros};
 /// The start of a request id that derives from an app's `Idempotency-Key`, unless that key is a UUIDv7.
 pub const KEYED_PREFIX: &str = "app-";
 
-/// What a gateway adds to a write of an app. Since cluster version 13.
+/// What a gateway adds to a write of an app.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct ActTerms {
     /// The latest time that the write's timestamp may have. A retry of a stored request succeeds after it too. Without
     /// it, the other times are ignored.
@@ -39,7 +38,7 @@ pub struct ActTerms {
     /// How this attempt relates to earlier ones.
     #[n(2)]
     pub attempt: Attempt,
-    /// When the gateway sent this attempt. Primaries before version 14 ignore this field and those after it.
+    /// When the gateway sent this attempt.
     #[n(3)]
     pub sent_at: Option<Wall>,
     /// The earliest time at which the user can have acted. The write is rejected if it would undo a later one.
@@ -47,23 +46,16 @@ pub struct ActTerms {
     pub acted_at: Option<Wall>,
     /// The user's acts that the gateway ran just before this one. They precede it, whatever their timestamps are.
     #[n(5)]
-    #[doc(hidden)]
     pub follows: Option<Predecessors>,
     /// How long a keyed id counts. After that, the same id means a new request.
     #[n(6)]
     pub key_lifetime: Option<Duration>,
-    /// Asks for the [accounts](super::accounts::Accounts) of the returned posts. A read has only this field. Since version 16.
+    /// Asks for the [accounts](super::accounts::Accounts) of the returned posts. A read has only this field.
     #[n(7)]
-    #[doc(hidden)]
     pub with_accounts: Option<bool>,
-    /// The time at which the write is to take effect, because its user may have acted elsewhere since. Since version 17.
+    /// The time at which the write is to take effect, because its user may have acted elsewhere since.
     #[n(8)]
-    #[doc(hidden)]
     pub effect_at: Option<Wall>,
-    /// When the gateway read the request. A host that has all that the others held after that ignores `effect_at`.
-    #[n(9)]
-    #[doc(hidden)]
-    pub read_at: Option<Wall>,
 }
 
 /// The entries of consecutive acts on one thing.
@@ -88,7 +80,6 @@ impl Predecessors {
 /// Why a gateway sends a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(index_only)]
-#[non_exhaustive]
 pub enum Attempt {
     /// It knows of no earlier attempt.
     #[default]

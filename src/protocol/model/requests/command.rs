@@ -45,11 +45,7 @@ use gaggle_base::time::{Hlc, Wall};
 /// commands can be added. It needs cluster version 9.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
-pub struct Command(
-    #[n(0)]
-    #[doc(hidden)]
-    pub Box<Action>,
-);
+pub struct Command(#[n(0)] pub Box<Action>);
 
 /// What a [`Command`] requests.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -94,7 +90,7 @@ pub enum Action {
     /// Changes the caller's profile, and returns it.
     #[n(10)]
     UpdateProfile(#[n(0)] ProfileUpdate),
-    /// Stores an activity of the remote account that a gateway acts for. Since cluster version 11.
+    /// Stores an activity of the remote account that a gateway acts for.
     #[n(240)]
     Receive(#[n(0)] Received),
     /// Erases some of the remote posts before the second timestamp that no local user has touched. Only for operators.
@@ -105,7 +101,7 @@ pub enum Action {
     /// the inbox's state. Only for gateways, since cluster version 13.
     #[n(250)]
     CheckpointInbox(#[n(0)] Hlc),
-    /// Changes a filter, and then writes its rules. Since wire version 13.
+    /// Changes a filter, and then writes its rules.
     #[n(11)]
     UpdateFilter(#[n(0)] FilterUpdate, #[n(1)] Vec<Operation>),
     /// Applies or undoes the next part of a bulk action. Only for operators, since cluster version 14.
@@ -195,7 +191,7 @@ pub struct Draft {
     pub quote: Option<PostRef>,
     #[n(3)]
     pub media: Vec<MediaChoice>,
-    /// Set if the author's preferences still have to be applied. Since cluster version 16.
+    /// Set if the author's preferences still have to be applied.
     #[n(4)]
     pub defaults: Option<Defaults>,
 }
@@ -230,7 +226,6 @@ impl MediaChoice {
 /// The result of a [`Command`], besides the acknowledgement of its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Outcome {
     /// Why the first operation was skipped, if it would have changed nothing.
     #[n(0)]
@@ -243,23 +238,18 @@ pub struct Outcome {
     pub rendered: Option<QueryResponse>,
     /// The permanent ids of the posts that the command named by timestamp.
     #[n(3)]
-    #[doc(hidden)]
     pub resolved: Vec<(Hlc, PostId)>,
     /// The number of posts that were deleted with an account.
     #[n(4)]
-    #[doc(hidden)]
     pub deleted: u32,
     /// Whether that account has more, or a bulk action has further parts.
     #[n(5)]
-    #[doc(hidden)]
     pub has_more: bool,
     /// Where the expiry of remote posts continues, or up to where an inbox may be shown.
     #[n(240)]
-    #[doc(hidden)]
     pub next: Option<Hlc>,
     /// The requests of a takeover's batch that were rejected, by their indexes.
     #[n(6)]
-    #[doc(hidden)]
     pub rejected: Option<Vec<(usize, Refusal)>>,
 }
 

@@ -71,14 +71,12 @@ fn expiry(until: Wall) -> Result<Value, InvalidName> {
 
 impl Record<String> {
     /// Whether this request adds or revokes a key.
-    #[doc(hidden)]
     pub fn changes_devices(&self) -> bool {
         self.collection == Collection::Device
             || (self.collection == Collection::Password && matches!(self.key, RecordKey::Account(_)))
     }
 
     /// Whether it presents a password or a code.
-    #[doc(hidden)]
     pub fn presents_code(&self) -> bool {
         self.changes_devices() && matches!(self.value, Value::Text(_))
     }
@@ -86,7 +84,6 @@ impl Record<String> {
 
 impl Query {
     /// The expiry of an invite, in decimal. Only for operators.
-    #[doc(hidden)]
     pub fn invite_expiry(text: &str) -> Self {
         Self::Record(Collection::Invite, RecordKey::Id(invite_key(text)))
     }
@@ -119,7 +116,6 @@ impl Operation {
     }
 
     /// Adds a two-factor code, as the user typed it, to a login by password.
-    #[doc(hidden)]
     pub fn with_second_factor(mut self, typed: &str) -> Result<Self, InvalidName> {
         let code: String = typed.chars().filter(char::is_ascii_alphanumeric).take(32).collect();
         if let Self::Record(Record { collection: Collection::Password, value: Value::Text(proof), .. }) = &mut self
@@ -132,7 +128,6 @@ impl Operation {
 
     /// The hash of the password, if this login presents a two-factor code. Guesses are counted under that hash, so an
     /// attacker without the password cannot use up an account's attempts.
-    #[doc(hidden)]
     pub fn second_factor_guess(&self) -> Option<UserId> {
         let Self::Record(Record { collection: Collection::Password, value: Value::Text(text), .. }) = self else {
             return None;
@@ -147,7 +142,6 @@ impl Operation {
     }
 
     /// Revokes the device that was added with this code. Only for a gateway that writes as the account.
-    #[doc(hidden)]
     pub fn revoke_device_of(code: &str) -> Self {
         Self::revoke_device(code_key(code))
     }
@@ -158,7 +152,6 @@ impl Operation {
     }
 
     /// Gives an invite several uses or a note. It is written before the invite.
-    #[doc(hidden)]
     pub fn invite_terms(text: &str, terms: &InviteTerms) -> Self {
         Self::set(Collection::InviteTerms, RecordKey::Id(invite_key(text)), Value::of(terms))
     }
@@ -195,13 +188,11 @@ impl Operation {
     }
 
     /// Whether it presents a password or a code, which may be a guess.
-    #[doc(hidden)]
     pub fn presents_code(&self) -> bool {
         matches!(self, Self::Record(record) if record.presents_code())
     }
 
     /// Whether it revokes a key. No quota rejects that, because a thief may have used the quota up.
-    #[doc(hidden)]
     pub fn revokes(&self) -> bool {
         matches!(self, Self::Record(Record { collection: Collection::Device, value: Value::Off, .. }))
     }

@@ -11,25 +11,19 @@ use gaggle_base::time::{Hlc, Wall};
 /// An imported registration, record or revision with its original time.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Dated {
     #[n(0)]
-    #[doc(hidden)]
     pub at: Hlc,
     #[n(1)]
-    #[doc(hidden)]
     pub write: DatedWrite,
-    /// When the post that it deletes was created, if another post may have its id. Since version 10.
+    /// When the post that it deletes was created, if another post may have its id.
     #[n(150)]
-    #[doc(hidden)]
     pub post_created: Option<Wall>,
-    /// The visibility and the recipients of the restricted post that it deletes. Since version 10.
+    /// The visibility and the recipients of the restricted post that it deletes.
     #[n(190)]
-    #[doc(hidden)]
     pub post_restriction: Option<(Visibility, Vec<UserId>)>,
     /// `Some(true)` for a follow that is not in effect. Since version 18.
     #[n(191)]
-    #[doc(hidden)]
     pub is_pending: Option<bool>,
 }
 

@@ -22,13 +22,10 @@ pub struct ExportCursor {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TablePlace {
     /// The entries that the walk covers.
-    #[doc(hidden)]
     pub upto: VersionVector,
     /// The index of the current pass.
-    #[doc(hidden)]
     pub list: u8,
     /// The rows before this key were read.
-    #[doc(hidden)]
     pub key: Vec<u8>,
 }
 
@@ -37,7 +34,6 @@ positional!(ExportCursor);
 /// One exported entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct ExportItem {
     /// Its timestamp.
     #[n(0)]
@@ -66,17 +62,14 @@ pub struct ExportItem {
     /// The visibility of the restricted post that it creates, revises or marks; `None` if it concerns none.
     #[n(8)]
     pub restricted: Option<Visibility>,
-    /// When the post that it deletes was created, if another post may have its id. Since version 10.
+    /// When the post that it deletes was created, if another post may have its id.
     #[n(150)]
-    #[doc(hidden)]
     pub post_created: Option<Wall>,
-    /// The recipients of the restricted post that it deletes. Since version 10.
+    /// The recipients of the restricted post that it deletes.
     #[n(190)]
-    #[doc(hidden)]
     pub post_recipients: Option<Vec<UserId>>,
     /// `Some(true)` for the records of a followers-only boost, which a reader before version 17 would take for public.
     #[n(242)]
-    #[doc(hidden)]
     pub is_private_boost: Option<bool>,
     /// `Some(true)` for a follow that is not in effect. It is exported again when that changes. Since version 18.
     #[n(243)]

@@ -20,7 +20,6 @@ use gaggle_base::topology::AckLevel;
 /// derives several. Names may carry the suffix of a contested name (`ann~3f2a`), or be `~` and an account id.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum Operation {
     /// Registers a name, or confirms it.
     #[n(0)]
@@ -79,7 +78,6 @@ impl Operation {
     }
 
     /// Deletes a post, and keeps its attachments as uploads. Their new ids derive from `seed`, which must be random.
-    #[doc(hidden)]
     pub fn redraft(post: PostId, seed: MediaId) -> Self {
         Self::Revision(Revision { post, change: Change { redraft: Some(seed), ..Change::default() } })
     }
@@ -166,14 +164,12 @@ impl Operation {
     }
 
     /// Whether a host that is catching up may take it: a post that is public on request does not depend on what the host lacks.
-    #[doc(hidden)]
     pub fn tolerates_lag(&self) -> bool {
         matches!(self, Self::Post(post) if post.tolerates_lag())
     }
 
     /// Whether it counts against no quota. Users can use up the operators' quota through link previews and sign-ups, and that must
     /// stop neither jobs nor moderation.
-    #[doc(hidden)]
     pub fn is_exempt_from_quota(&self) -> bool {
         use Collection::{AuditLog, Job, JobCheckpoint, Remove, Silence, Suspend, Warning};
         let Self::Record(record) = self else { return false };
@@ -187,7 +183,6 @@ impl Operation {
     }
 
     /// Whether it is a part of the order to apply or undo a bulk action.
-    #[doc(hidden)]
     pub fn orders_bulk_action(&self) -> bool {
         use Collection::{BulkAction, BulkPart, BulkUndo};
         matches!(self, Self::Record(Record { collection: BulkAction | BulkPart | BulkUndo, .. }))
@@ -201,7 +196,6 @@ impl Operation {
     }
 
     /// Whether it is accepted on a nearly full disk: it removes content, or stops an account from adding more.
-    #[doc(hidden)]
     pub fn frees_space(&self) -> bool {
         match self {
             Self::Revision(revision) => revision.change.is_delete(),
@@ -223,7 +217,6 @@ impl Operation {
 
 impl Dated {
     /// The same write without its time.
-    #[doc(hidden)]
     pub fn undated(&self) -> Operation {
         match self.write.clone() {
             DatedWrite::Register(login) => Operation::Register(login),

@@ -28,12 +28,10 @@ use gaggle_base::time::{Hlc, Wall};
 /// client gets them. It never gives a reader access to more posts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(index_only)]
-#[non_exhaustive]
 pub enum Scope {
-    /// The narrower scope: only unrestricted posts, which are the public and unlisted ones. Version 1 clients have this
-    /// scope, because they would show any post as public.
+    /// The narrower scope: only public and unlisted posts, as for an anonymous reader or the mirror.
     #[n(0)]
-    Unrestricted,
+    Public,
     /// The wider scope: every post that the reader may read, including restricted ones.
     #[n(1)]
     All,
@@ -42,7 +40,6 @@ pub enum Scope {
 /// A list of posts. Each holds only posts that the viewer may read.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum Timeline {
     /// The viewer's posts, and the posts and boosts of followed accounts and hashtags since each was followed.
     #[n(0)]
@@ -100,13 +97,13 @@ pub enum Timeline {
     /// The posts and boosts of the members of one of the viewer's lists.
     #[n(80)]
     List(#[n(0)] u64),
-    /// The public posts of this site's accounts. Since cluster version 11.
+    /// The public posts of this site's accounts.
     #[n(240)]
     Local,
-    /// The public posts of other servers' accounts. Since cluster version 11.
+    /// The public posts of other servers' accounts.
     #[n(241)]
     Remote,
-    /// The post with this timestamp, its ancestors, and the replies below it. Since version 15.
+    /// The post with this timestamp, its ancestors, and the replies below it.
     #[n(242)]
     Context(#[n(0)] Hlc),
     /// The caller's boost of a post. Since version 18.
@@ -127,7 +124,6 @@ impl Timeline {
 /// What a stream delivers.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum StreamKind {
     /// The home timeline and the notifications.
     #[n(0)]
@@ -174,7 +170,6 @@ impl StreamKind {
 /// A query for one page of a timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct PostsQuery {
     /// The timeline.
     #[n(0)]
@@ -207,7 +202,6 @@ impl PostsQuery {
 /// A list of accounts.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum Related {
     /// The accounts about which this account (the viewer for `None`) has a record in the collection, such as a follow.
     #[n(0)]
@@ -230,7 +224,6 @@ pub enum Related {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode, Deserialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum DirectoryOrder {
     /// The account that posted last comes first.
     #[default]
@@ -266,7 +259,6 @@ positional!(ReadOnes, ListPart);
 /// A read for administration. A gateway sends it after it has checked the user's role.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum AdminQuery {
     /// The site's settings and announcements.
     #[n(0)]
@@ -292,10 +284,10 @@ pub enum AdminQuery {
     /// One page of reports, with the evidence that has not expired at this time.
     #[n(7)]
     ReportsAt(#[n(0)] ReportFilter, #[n(1)] TimeRange, #[n(2)] Wall),
-    /// The bulk action with this id, if there is one. Since cluster version 14.
+    /// The bulk action with this id, if there is one.
     #[n(144)]
     BulkAction(#[n(0)] UserId),
-    /// One page of bulk actions, or of those with this subject. Since cluster version 14.
+    /// One page of bulk actions, or of those with this subject.
     #[n(145)]
     BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
     /// One page of local and remote accounts. This and the next seven need cluster version 14.
@@ -331,7 +323,7 @@ pub enum AdminQuery {
     /// Those of these trends that staff have rejected.
     #[n(154)]
     RejectedTrends(#[n(0)] Vec<UserId>),
-    /// One page of the senders in the case of a wave, before a timestamp. Since cluster version 15.
+    /// One page of the senders in the case of a wave, before a timestamp.
     #[n(155)]
     WaveSenders(#[n(0)] Hlc, #[n(1)] Option<Hlc>),
 }
@@ -339,14 +331,12 @@ pub enum AdminQuery {
 /// A read request. "As a value" means that the response is a `QueryResponse::Value`, which `Value::get` decodes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum Query {
     /// The caller's name and first key.
     #[n(0)]
     WhoAmI,
     /// One page of names.
     #[n(1)]
-    #[non_exhaustive]
     Names {
         /// Which names.
         #[n(0)]
@@ -366,7 +356,6 @@ pub enum Query {
     Devices,
     /// One page of the accounts whose name or display name contains a text.
     #[n(5)]
-    #[non_exhaustive]
     SearchAccounts {
         /// The text.
         #[n(0)]
@@ -377,7 +366,6 @@ pub enum Query {
     },
     /// The caller's notifications, the newest first.
     #[n(6)]
-    #[non_exhaustive]
     Notifications {
         /// Whether to include those that were read.
         #[n(0)]
@@ -394,7 +382,6 @@ pub enum Query {
     Profiles(#[n(0)] Vec<String>),
     /// One page of profiles, by descending account id.
     #[n(8)]
-    #[non_exhaustive]
     Related {
         /// Which accounts.
         #[n(0)]
@@ -429,7 +416,6 @@ pub enum Query {
     Export(#[n(0)] ExportCursor, #[n(1)] Scope),
     /// The caller's conversations, the one with the newest message first.
     #[n(16)]
-    #[non_exhaustive]
     Conversations {
         /// Return only those whose last message is earlier.
         #[n(0)]
@@ -462,7 +448,6 @@ pub enum Query {
     Personal(#[n(0)] PersonalQuery),
     /// One page of the discoverable accounts.
     #[n(32)]
-    #[non_exhaustive]
     Directory {
         /// The order of the accounts.
         #[n(0)]
@@ -476,7 +461,6 @@ pub enum Query {
     },
     /// One page of what is popular. Posts come as a page of posts, the most popular first.
     #[n(50)]
-    #[non_exhaustive]
     Trends {
         /// What is ranked.
         #[n(0)]
@@ -524,29 +508,23 @@ pub enum Query {
     /// One page of the caller's records in a collection, after a key.
     #[n(34)]
     Records(#[n(0)] Collection, #[n(1)] Option<RecordKey>),
-    /// The corrections of the cluster's dates, as a value. Since cluster version 10.
+    /// The corrections of the cluster's dates, as a value.
     #[n(150)]
-    #[doc(hidden)]
     Calendar,
-    /// A read for federation. Only for gateways and operators. Since cluster version 11.
+    /// A read for federation. Only for gateways and operators.
     #[n(240)]
-    #[doc(hidden)]
     Federation(#[n(0)] FederationQuery),
-    /// A read about sign-ups and addresses. Only for gateways. Since cluster version 14.
+    /// A read about sign-ups and addresses. Only for gateways.
     #[n(160)]
-    #[doc(hidden)]
     Entrance(#[n(0)] EntranceQuery),
-    /// A read about the effects of moderation. Only for gateways and operators. Since cluster version 14.
+    /// A read about the effects of moderation. Only for gateways and operators.
     #[n(172)]
-    #[doc(hidden)]
     Standing(#[n(0)] StandingQuery),
-    /// A read for the automatic deletion of posts. Only for gateways. Since cluster version 14.
+    /// A read for the automatic deletion of posts. Only for gateways.
     #[n(161)]
-    #[doc(hidden)]
     AutoDelete(#[n(0)] AutoDeleteQuery),
     /// The cluster version, as a value. A primary of version 15 or later tells everybody.
     #[n(185)]
-    #[doc(hidden)]
     Version,
 }
 

@@ -8,7 +8,6 @@ use gaggle_base::limits;
 
 impl Query {
     /// Whether it reads a short page of the home timeline. That is the most frequent query, and is served from the cache.
-    #[doc(hidden)]
     pub fn is_home_page(&self) -> bool {
         matches!(
             self,
@@ -18,19 +17,16 @@ impl Query {
     }
 
     /// Whether its response has the state of an inbox.
-    #[doc(hidden)]
     pub fn opens_inbox(&self) -> bool {
         matches!(self, Self::Personal(PersonalQuery::Inbox(_) | PersonalQuery::InboxPage(None, _)))
     }
 
     /// Whether it reads a single post by its id.
-    #[doc(hidden)]
     pub fn is_one_post(&self) -> bool {
         matches!(self, Self::Posts(PostsQuery { of: Timeline::One(_), .. }))
     }
 
     /// Whether it may scan all posts, all accounts, or a list that a user can make very long.
-    #[doc(hidden)]
     pub fn is_long(&self) -> bool {
         match self {
             Self::Posts(query) => query.since.is_some() || matches!(query.of, Timeline::Search(_)),

@@ -17,7 +17,6 @@ use crate::model::posts::preview::LinkPreview;
 use crate::model::posts::quote::{QuotePolicy, QuoteState};
 use crate::model::record::{RecordKey, Value};
 use crate::model::remote::{FederatedView, RemoteContent};
-use crate::model::text::start_of_long;
 use crate::model::text::{Format, Markup, NO_TEXT, Part, Syntax, Written};
 use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
@@ -32,7 +31,6 @@ pub use notification_kind::NotificationKind;
 /// A post, or a boost of one, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct PostView {
     /// The idempotency key of the request that created the post.
     #[n(0)]
@@ -60,7 +58,6 @@ pub struct PostView {
 /// The metadata of a post.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct PostDetails {
     /// The author.
     #[n(0)]
@@ -97,7 +94,6 @@ pub struct PostDetails {
     pub marks: Vec<Collection>,
     /// The viewer's filters that match it, and whether its thread is muted.
     #[n(80)]
-    #[doc(hidden)]
     pub annotations: Option<Box<Annotations>>,
     /// Its display options.
     #[n(10)]
@@ -113,7 +109,6 @@ pub struct PostDetails {
     pub attachments: Option<Vec<Attachment>>,
     /// The rules by which its text is parsed, unless those of the first release apply.
     #[n(20)]
-    #[doc(hidden)]
     pub syntax: Option<Syntax>,
     /// In a thread from which the post's parent is missing (deleted or hidden): the nearest ancestor in the thread.
     #[n(21)]
@@ -138,19 +133,15 @@ pub struct PostDetails {
     pub preview: Option<Box<LinkPreview>>,
     /// Its dates, where they differ from the times in its timestamps.
     #[n(150)]
-    #[doc(hidden)]
     pub dates: Option<Box<PostDates>>,
     /// Set if other servers may know it.
     #[n(240)]
-    #[doc(hidden)]
     pub federated: Option<Box<FederatedView>>,
     /// The app that wrote it, if the viewer is its author.
     #[n(60)]
-    #[doc(hidden)]
     pub app: Option<Box<PostApp>>,
     /// Set if it was written in Markdown.
     #[n(22)]
-    #[doc(hidden)]
     pub markup: Option<Box<Markup>>,
     /// `Some(true)` if only the site's accounts may read it.
     #[n(242)]
@@ -163,7 +154,6 @@ pub struct PostDetails {
 /// A quoted post, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Quote {
     /// Whether the post is included, or why it is not.
     #[n(0)]
@@ -198,7 +188,6 @@ impl PostDetails {
     }
 
     /// What it has if another server wrote it.
-    #[doc(hidden)]
     pub fn remote(&self) -> Option<&RemoteContent> {
         self.federated.as_ref()?.remote.as_ref()
     }
@@ -209,13 +198,11 @@ impl PostDetails {
     }
 
     /// Whether it is a remote reply to another account's post that could not be fetched.
-    #[doc(hidden)]
     pub fn has_unknown_parent(&self) -> bool {
         self.reply_to.is_none() && self.remote().is_some_and(|content| content.replies_to_other.is_some())
     }
 
     /// The accounts that a remote post mentions, or the remote ones that a local post does.
-    #[doc(hidden)]
     pub fn mentioned_ids(&self) -> impl Iterator<Item = UserId> {
         self.federated.iter().flat_map(|federated| &federated.mentions).map(|(user, _)| *user)
     }
@@ -269,7 +256,6 @@ impl PostView {
     }
 
     /// Its text, with the rules by which that is parsed.
-    #[doc(hidden)]
     pub fn written(&self) -> Written<'_> {
         // Released clients cannot decode the rules for long names, so a response names the rules before those.
         let syntax = self.details.syntax.unwrap_or_default();
@@ -283,7 +269,6 @@ impl PostView {
     }
 
     /// The format of its [source](Self::source).
-    #[doc(hidden)]
     pub fn format(&self) -> Format {
         Format::of(Some(self.is_markdown()))
     }
@@ -294,7 +279,6 @@ impl PostView {
     }
 
     /// The names that it mentions, without `@`. A name in the text of a remote post is one of that server, and does not count.
-    #[doc(hidden)]
     pub fn mentions(&self) -> impl Iterator<Item = &str> {
         let written = self.details.remote().is_none().then(|| self.written());
         let by_id = self.details.federated.iter().flat_map(|federated| &federated.mentions);
@@ -317,24 +301,12 @@ impl PostView {
         self.warning().unwrap_or(&self.text)
     }
 
-    /// Replaces a long text, also that of a quoted post, with its marked start.
-    pub(crate) fn keep_start(&mut self) {
-        if let Some(start) = start_of_long(&self.text, self.warning().unwrap_or_default()) {
-            self.text = start;
-        }
-        if let Some(quoted) = self.details.quote.as_mut().and_then(|quote| quote.post.as_mut()) {
-            quoted.keep_start();
-        }
-    }
-
     /// The most bytes that it adds to a post that quotes it.
-    #[doc(hidden)]
     pub fn embedded_bytes(&self) -> usize {
         self.content_bytes() + 512
     }
 
     /// The bytes of its parts whose size a user controls.
-    #[doc(hidden)]
     pub fn content_bytes(&self) -> usize {
         let recipients = self.details.recipient_names.iter().map(|name| name.len() + 2 * size_of::<UserId>());
         let annotations = self.details.annotations.as_deref().map(Annotations::bytes);
@@ -352,7 +324,6 @@ impl PostView {
 /// Something that another account did and that concerns the viewer.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Notification {
     /// What happened.
     #[n(0)]
@@ -368,15 +339,12 @@ pub struct Notification {
     pub post: Option<PostView>,
     /// The message of a [`NotificationKind::Warning`].
     #[n(230)]
-    #[doc(hidden)]
     pub warning: Option<Box<Warning>>,
     /// The content of a [`NotificationKind::Site`].
     #[n(136)]
-    #[doc(hidden)]
     pub notice: Option<Box<NoticeView>>,
     /// Its date, if that differs from the time in its timestamp.
     #[n(150)]
-    #[doc(hidden)]
     pub date: Option<Wall>,
 }
 
@@ -390,7 +358,6 @@ impl Notification {
 /// The direct messages among one set of accounts, as one of them sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Conversation {
     /// Its id.
     #[n(0)]
@@ -403,7 +370,6 @@ pub struct Conversation {
     pub unread: bool,
     /// When it was moved to the top of the list, because a message had arrived late.
     #[n(3)]
-    #[doc(hidden)]
     pub moved: Option<Hlc>,
 }
 
@@ -417,7 +383,6 @@ impl Conversation {
 /// What a stream delivers. Each event has the cursor from which the stream continues after it, at any host.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum StreamEvent {
     /// A post or boost is new in the timeline.
     #[n(0)]
@@ -427,7 +392,6 @@ pub enum StreamEvent {
     Edited(#[n(0)] PostView),
     /// A post that the stream may have delivered was deleted.
     #[n(2)]
-    #[non_exhaustive]
     Deleted {
         /// The post.
         #[n(0)]
@@ -442,7 +406,6 @@ pub enum StreamEvent {
     /// The item with this timestamp is gone: a boost was undone, a deleted post had a second entry, or, only in a
     /// gateway's stream, a post is known by another of its timestamps.
     #[n(3)]
-    #[non_exhaustive]
     Gone {
         /// The timestamp.
         #[n(0)]
@@ -453,7 +416,6 @@ pub enum StreamEvent {
     },
     /// The viewer has a new notification.
     #[n(4)]
-    #[non_exhaustive]
     Notification {
         /// The notification.
         #[n(0)]
@@ -473,7 +435,6 @@ impl StreamEvent {
         }
     }
 
-    #[doc(hidden)]
     pub fn cursor_mut(&mut self) -> &mut VersionVector {
         match self {
             Self::Post(post) | Self::Edited(post) => &mut post.cursor,
@@ -490,11 +451,9 @@ impl StreamEvent {
 /// The response to a query.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum QueryResponse {
     /// The caller's account.
     #[n(0)]
-    #[non_exhaustive]
     WhoAmI {
         /// The name, with a suffix if another account claimed it first.
         #[n(0)]
@@ -508,7 +467,6 @@ pub enum QueryResponse {
     },
     /// A page of account names or hashtags.
     #[n(1)]
-    #[non_exhaustive]
     Names {
         /// The names, sorted case-insensitively.
         #[n(0)]
@@ -519,7 +477,6 @@ pub enum QueryResponse {
     },
     /// A page of a timeline.
     #[n(2)]
-    #[non_exhaustive]
     Posts {
         /// The posts, the oldest first.
         #[n(0)]
@@ -532,13 +489,11 @@ pub enum QueryResponse {
         #[n(2)]
         cursor: VersionVector,
         /// Its accounts, if a gateway has asked for them.
-        #[doc(hidden)]
         #[n(9)]
         accounts: Option<Box<Accounts>>,
     },
     /// Profiles.
     #[n(3)]
-    #[non_exhaustive]
     Profiles {
         /// The profiles.
         #[n(0)]
@@ -549,7 +504,6 @@ pub enum QueryResponse {
     },
     /// Notifications.
     #[n(4)]
-    #[non_exhaustive]
     Notifications {
         /// The notifications, the newest first.
         #[n(0)]
@@ -561,11 +515,9 @@ pub enum QueryResponse {
         #[n(2)]
         next: Option<Hlc>,
         /// The state of the inbox, with the first page for an app.
-        #[doc(hidden)]
         #[n(3)]
         inbox: Option<InboxState>,
         /// Its accounts, if a gateway has asked for them.
-        #[doc(hidden)]
         #[n(9)]
         accounts: Option<Box<Accounts>>,
     },
@@ -580,7 +532,6 @@ pub enum QueryResponse {
     Value(#[n(0)] Value),
     /// The size of the site.
     #[n(8)]
-    #[non_exhaustive]
     Totals {
         /// The number of accounts.
         #[n(0)]
@@ -591,7 +542,6 @@ pub enum QueryResponse {
     },
     /// A page of an export.
     #[n(9)]
-    #[non_exhaustive]
     Exported {
         /// The items, each after those that it depends on.
         #[n(0)]
@@ -605,7 +555,6 @@ pub enum QueryResponse {
     },
     /// The scan of a timeline reached its limit before it found a post for the viewer.
     #[n(10)]
-    #[non_exhaustive]
     OnlyHidden {
         /// The `before`, or the `after`, with which to continue.
         #[n(0)]
@@ -613,7 +562,6 @@ pub enum QueryResponse {
     },
     /// Conversations.
     #[n(11)]
-    #[non_exhaustive]
     Conversations {
         /// The conversations, the one with the newest message first.
         #[n(0)]
@@ -624,7 +572,6 @@ pub enum QueryResponse {
     },
     /// A page of the cluster's own records.
     #[n(12)]
-    #[non_exhaustive]
     ClusterRecords {
         /// The key, timestamp and value of each record that is not deleted, by ascending key.
         #[n(0)]
@@ -650,7 +597,6 @@ pub enum QueryResponse {
     DatedTags(#[n(0)] Vec<(Hlc, String)>),
     /// A page of an owner's records in one collection.
     #[n(34)]
-    #[non_exhaustive]
     Records {
         /// The key, timestamp and value of each record that is not deleted, by ascending key.
         #[n(0)]
@@ -663,7 +609,6 @@ pub enum QueryResponse {
 
 impl QueryResponse {
     /// The place for its accounts, if it is of a kind that has them.
-    #[doc(hidden)]
     pub fn accounts_mut(&mut self) -> Option<&mut Option<Box<Accounts>>> {
         if let Self::Posts { accounts, .. } | Self::Notifications { accounts, .. } = self {
             Some(accounts)

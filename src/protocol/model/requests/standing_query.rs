@@ -37,13 +37,13 @@ pub enum StandingQuery {
     /// Whether each of these remote posts and profiles is visible, and has the file with that key.
     #[n(7)]
     ServedMedia(#[n(0)] Vec<(Object, UserId)>),
-    /// Those of these accounts that are suspended and locked. Since version 15.
+    /// Those of these accounts that are suspended and locked.
     #[n(8)]
     Locked(#[n(0)] Vec<UserId>),
-    /// The newest causes of each account's sanctions. Since version 15.
+    /// The newest causes of each account's sanctions.
     #[n(9)]
     Causes(#[n(0)] Vec<UserId>),
-    /// The numbers of follows by and of these accounts. Since version 15.
+    /// The numbers of follows by and of these accounts.
     #[n(10)]
     FollowCounts(#[n(0)] Vec<UserId>),
 }

@@ -9,7 +9,6 @@ use gaggle_base::time::Hlc;
 /// One page of a list that is ordered by time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct TimeRange {
     /// Only items before this timestamp.
     #[n(0)]
@@ -34,7 +33,6 @@ pub struct TimeRange {
 
 impl TimeRange {
     /// Every item, the newest first.
-    #[doc(hidden)]
     pub const ALL: Self = Self {
         before: None,
         after: None,
@@ -45,7 +43,6 @@ impl TimeRange {
     };
 
     /// Whether an account that entered a list at this timestamp is in the range.
-    #[doc(hidden)]
     pub fn has_account(&self, at: Hlc, account: UserId) -> bool {
         let is_below = |before| at < before || (at == before && self.before_account.is_some_and(|id| account < id));
         let is_above = |after| at > after || (at == after && self.after_account.is_some_and(|id| account > id));
@@ -53,7 +50,6 @@ impl TimeRange {
     }
 
     /// The page of these items, the newest first. `load` is called only until the page is full, and may omit an item.
-    #[doc(hidden)]
     pub fn select<K, T>(&self, mut items: Vec<(Hlc, K)>, load: impl Fn(K) -> Option<T>) -> Vec<(Hlc, T)> {
         items.retain(|(at, _)| self.before.is_none_or(|before| *at < before) && Some(*at) > self.after);
         items.sort_by_key(|(at, _)| if self.from_oldest { at.0 } else { u64::MAX - at.0 });

@@ -8,7 +8,6 @@ use gaggle_base::time::Wall;
 /// What is ranked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
-#[non_exhaustive]
 pub enum TrendKind {
     /// Hashtags, by the accounts that use them.
     #[n(0)]
@@ -24,7 +23,6 @@ pub enum TrendKind {
 /// A trending hashtag or link.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Trend {
     /// The hashtag without `#`, or the link.
     #[n(0)]
@@ -40,7 +38,6 @@ pub struct Trend {
 /// What happened in a day or a week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Activity {
     /// The start of the period.
     #[n(0)]

@@ -9,7 +9,6 @@ pub const NO_TEXT: &str = " ";
 
 /// Why a text cannot be posted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum TextError {
     /// There is no text, content warning or attachment.
     #[error("Text can't be blank")]
@@ -39,7 +38,6 @@ pub enum TextError {
 /// How long the text and the content warning of a post may be together. A site sets that with `posts.max_characters`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct TextLimit {
     /// The highest [length](length()).
     #[n(0)]
@@ -58,48 +56,20 @@ impl Default for TextLimit {
 
 impl TextLimit {
     /// Whatever an entry can hold. It leaves the count of characters to the primary.
-    #[doc(hidden)]
     pub const STORABLE: Self = Self { chars: usize::MAX, bytes: limits::LONG_TEXT_BYTES_MAX };
 
     /// The limit under a value of `posts.max_characters`.
-    #[doc(hidden)]
     pub fn of_site(chars: Option<usize>) -> Self {
         let chars = chars.unwrap_or(limits::POST_CHARS_MAX);
         let bytes = (chars * limits::BYTES_PER_CHAR_MAX).min(limits::LONG_TEXT_BYTES_MAX);
         Self { chars, bytes }
     }
 
-    /// What a cluster of this version allows of it.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn at_version(self, version: u16) -> Self {
-        if version >= gaggle_base::capability::LONG_TEXTS { self } else { Self::default() }
-    }
-
-    /// Whether it is the limit of a cluster that has long texts.
-    #[doc(hidden)]
-    pub fn has_long_texts(self) -> bool {
-        self != Self::default()
-    }
-
-    /// The most characters of an alt text in a cluster with this limit.
-    #[doc(hidden)]
-    pub fn description_chars(self) -> usize {
-        if self.has_long_texts() { limits::DESCRIPTION_CHARS_MAX } else { 1_000 }
-    }
-
-    /// The most characters of a profile field in a cluster with this limit.
-    #[doc(hidden)]
-    pub fn field_chars(self) -> usize {
-        if self.has_long_texts() { limits::FIELD_CHARS_MAX } else { 100 }
-    }
-
     /// The limit for an edit of this post. One that was written under a higher setting keeps all the space that a site
     /// can give, so that adding a missing word never fails.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_edit_of(self, text: &str, warning: &str) -> Self {
-        let is_older = self.has_long_texts() && self.check(text, warning).is_err();
+        let is_older = self.check(text, warning).is_err();
         if is_older { Self::of_site(Some(limits::LONG_POST_CHARS_MAX)) } else { self }
     }
 
@@ -144,22 +114,10 @@ impl TextLimit {
     }
 }
 
-/// The marked start of a text that exceeds the default limit, for a reader that cannot take all of it.
-pub fn start_of_long(text: &str, warning: &str) -> Option<String> {
-    const MARK: &str = " […]";
-    TextLimit::default().check(text, "").err()?;
-    let kept = limits::POST_CHARS_MAX.saturating_sub(warning.chars().count() + MARK.len());
-    let start = String::from_iter(text.chars().take(kept));
-    // Half a link or mention would lead somewhere else.
-    let whole_words = start.trim_end_matches(|char: char| char.is_ascii_graphic()).trim_end();
-    Some(format!("{}{MARK}", if whole_words.is_empty() { &start } else { whole_words }))
-}
-
 /// Validates the text and content warning of a post with this number of attachments. As in Mastodon, a blank warning is
 /// dropped, and a warning without a text becomes the text.
 ///
-/// Parsing a [`PostText`] allows 1,000 code points. This allows a [length](length()) of 1,000, which may be more; such a post
-/// needs `v2::Client` and cluster version 6.
+/// Parsing a [`PostText`] allows 1,000 code points. This allows a [length](length()) of 1,000, which may be more.
 pub fn compose(text: &str, warning: &str, attachments: usize) -> Result<(PostText, Option<PostText>), TextError> {
     TextLimit::default().compose(text, warning, attachments)
 }

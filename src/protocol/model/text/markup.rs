@@ -11,7 +11,7 @@ use super::syntax::{Syntax, remote_mentions};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::PostText;
 
-/// What a post in Markdown has besides its text. Since cluster version 17.
+/// What a post in Markdown has besides its text.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[cbor(map)]
 pub struct Markup {

@@ -13,7 +13,6 @@ mod keyword;
 mod language;
 mod length;
 mod link;
-#[doc(hidden)]
 pub mod markdown;
 mod marks;
 mod markup;
@@ -24,31 +23,19 @@ mod syntax;
 mod tests;
 mod words;
 
-#[doc(hidden)]
 pub use compose::NO_TEXT;
-#[doc(hidden)]
-pub use compose::start_of_long;
 pub use compose::{TextError, TextLimit, compose};
-#[doc(hidden)]
 pub use fold::{NON_JOINER, VARIANTS, fold, is_variant, tag_key};
-#[doc(hidden)]
 pub use format::Format;
-#[doc(hidden)]
 pub use keyword::{FilteredText, Keyword};
-#[doc(hidden)]
 pub use language::is_in_language;
 pub use length::length;
-#[doc(hidden)]
 pub use length::{graphemes, shorten_local_mentions};
-#[doc(hidden)]
 pub use markup::{Markup, Written};
 use minicbor::{Decode, Decoder, Encode, Encoder, decode, encode};
 pub use part::Part;
-#[doc(hidden)]
 pub use stored_fold::{stored_fold, trend_name};
-#[doc(hidden)]
 pub use syntax::{Syntax, remote_mentions};
-#[doc(hidden)]
 pub use words::{has_word, terms};
 
 /// Divides a text into its parts, by the current rules. Every hashtag starts with the ASCII `#`; one with the full-width sign

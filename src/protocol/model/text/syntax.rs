@@ -19,7 +19,7 @@ pub enum Syntax {
     Second,
     /// The current rules, but every hyphen belongs to the name, for accounts such as `ann-`.
     SecondWithHyphens,
-    /// Like the last, but a name may have more than 32 characters. Since cluster version 17.
+    /// Like the last, but a name may have more than 32 characters.
     LongNames,
 }
 

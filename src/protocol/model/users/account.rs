@@ -45,7 +45,6 @@ positional!(Login, Device);
 /// An account as a viewer sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct Profile {
     /// The permanent id of the account.
     #[n(0)]
@@ -94,62 +93,48 @@ pub struct Profile {
     pub header: Option<Box<MediaFiles>>,
     /// Its role, if it is an admin or a moderator.
     #[n(60)]
-    #[doc(hidden)]
     pub role: Option<Role>,
     /// `Some(true)` if it may make itself the admin of a new site. Only in the viewer's own profile.
     #[n(61)]
-    #[doc(hidden)]
     pub admin_offer: Option<bool>,
     /// The lowercase names of the accounts that the bio and the profile's fields mention. Never an empty list.
     #[n(20)]
     pub mentions: Option<Vec<String>>,
     /// `Some(true)` if it has opted out of search.
     #[n(21)]
-    #[doc(hidden)]
     pub search_opt_out: Option<bool>,
     /// `Some(true)` if it hides its follows and followers.
     #[n(22)]
-    #[doc(hidden)]
     pub hides_follows: Option<bool>,
     /// Its picture descriptions and further fields, if it has set any.
     #[n(23)]
-    #[doc(hidden)]
     pub extras: Option<Box<ProfileExtras>>,
     /// `Some(true)` if it asks search engines to leave its pages out.
     #[n(24)]
-    #[doc(hidden)]
     pub noindex: Option<bool>,
     /// Which of its posts anonymous clients see. Only in the viewer's own profile, and only if it hides some.
     #[n(25)]
-    #[doc(hidden)]
     pub web_visibility: Option<super::web_visibility::WebVisibility>,
     /// `Some(true)` if staff have barred its login. Only they get this.
     #[n(231)]
-    #[doc(hidden)]
     pub disabled: Option<bool>,
     /// `Some(true)` if moderators have silenced it.
     #[n(230)]
-    #[doc(hidden)]
     pub silenced: Option<bool>,
     /// The date of `since`, if that differs from the time in it.
     #[n(150)]
-    #[doc(hidden)]
     pub date: Option<Wall>,
     /// Set for an account of another server. Its name is then `name@domain`.
     #[n(240)]
-    #[doc(hidden)]
     pub remote: Option<Box<RemoteProfile>>,
     /// The account that it has moved to.
     #[n(241)]
-    #[doc(hidden)]
     pub moved: Option<Box<Profile>>,
     /// The pages in the fields of a local account that link back to it.
     #[n(242)]
-    #[doc(hidden)]
     pub verified_links: Option<Vec<VerifiedLink>>,
     /// `Some(true)` in the blank profile that a user's own list of followers has for a suspended account.
     #[n(172)]
-    #[doc(hidden)]
     pub suspended: Option<bool>,
 }
 
@@ -179,7 +164,6 @@ pub struct ProfileExtras {
 /// The state of a follow in one direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(index_only)]
-#[non_exhaustive]
 pub enum FollowState {
     /// There is no follow, or a block suspends it.
     #[default]
@@ -196,7 +180,6 @@ pub enum FollowState {
 /// The relationship between the viewer and another account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Relationship {
     /// The other account.

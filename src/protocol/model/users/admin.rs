@@ -9,7 +9,6 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 
 /// The setting of a site that keeps its public and hashtag timelines from anonymous clients. It is `true` or unset.
-#[doc(hidden)]
 pub const HIDE_TIMELINES: &str = "hide_timelines";
 
 /// The settings of a site that hold long texts.
@@ -184,47 +183,36 @@ pub struct Text {
 /// Selects accounts. Deleted ones are never listed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct AccountFilter {
     #[n(0)]
-    #[doc(hidden)]
     pub is_suspended: Option<bool>,
     /// The account has one of these roles.
     #[n(1)]
-    #[doc(hidden)]
     pub roles: Option<Vec<Role>>,
     /// The start of the name.
     #[n(2)]
-    #[doc(hidden)]
     pub name: Option<String>,
     /// A part of the display name.
     #[n(3)]
-    #[doc(hidden)]
     pub display_name: Option<String>,
     /// Since cluster version 10.
     #[n(230)]
-    #[doc(hidden)]
     pub is_silenced: Option<bool>,
     /// Since cluster version 17.
     #[n(231)]
-    #[doc(hidden)]
     pub is_disabled: Option<bool>,
 }
 
 /// Selects reports.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct ReportFilter {
     #[n(0)]
-    #[doc(hidden)]
     pub is_resolved: Option<bool>,
     /// The name of the reporter.
     #[n(1)]
-    #[doc(hidden)]
     pub by: Option<String>,
     /// The name of the reported account.
     #[n(2)]
-    #[doc(hidden)]
     pub about: Option<String>,
 }

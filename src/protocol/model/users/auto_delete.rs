@@ -27,7 +27,7 @@ pub struct Policy {
     /// The time at which its clock starts.
     #[n(4)]
     pub saved: Wall,
-    /// Set if it does not apply at once. Since version 15.
+    /// Set if it does not apply at once.
     #[n(5)]
     pub delay: Option<Delay>,
 }

@@ -8,7 +8,6 @@ use gaggle_base::time::Hlc;
 /// What a gateway must know before it shows an app the newest notifications or conversations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub struct InboxState {
     /// The position of the newest item. A page must not include later ones, which no checkpoint may cover.
     #[n(0)]

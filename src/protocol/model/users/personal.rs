@@ -244,7 +244,6 @@ pub struct RequestDecision {
 /// A read of personal settings, such as lists, that needs more than the caller's own records.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-#[non_exhaustive]
 pub enum PersonalQuery {
     /// The names of the members of one of the caller's lists, as a value.
     #[n(0)]
@@ -264,7 +263,7 @@ pub enum PersonalQuery {
     /// The newest notifications that the caller's policy has filtered.
     #[n(5)]
     FilteredNotifications,
-    /// The name of the account whose invite the caller registered with, if any, as a value. Since cluster version 10.
+    /// The name of the account whose invite the caller registered with, if any, as a value.
     #[n(230)]
     Inviter,
     /// The state of the caller's inbox, as a value. The primary ignores the timestamp. This query and the next
@@ -288,17 +287,16 @@ pub enum PersonalQuery {
     /// version 14.
     #[n(255)]
     RequestDate(#[n(0)] RequestId),
-    /// How long a new post may be. Since wire version 16.
+    /// How long a new post may be.
     #[n(6)]
     PostLimit,
-    /// The accounts that the caller follows and that match a search. Since wire version 16.
+    /// The accounts that the caller follows and that match a search.
     #[n(7)]
     FollowedMatches(#[n(0)] String),
 }
 
 impl PersonalQuery {
     /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
-    #[doc(hidden)]
     pub fn is_for_apps(&self) -> bool {
         use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked, RequestDate};
         matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..) | RequestDate(_))

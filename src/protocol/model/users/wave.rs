@@ -27,7 +27,7 @@ pub struct Wave {
     pub found: Wall,
     #[n(2)]
     pub sketch: Sketch,
-    /// Set if its first senders were all remote. A member who passes it on then does not join it. Since version 15.
+    /// Set if its first senders were all remote. A member who passes it on then does not join it.
     #[n(3)]
     pub is_remote: Option<bool>,
 }

@@ -10,7 +10,7 @@ use crate::federation::fetch::Fetcher;
 use crate::federation::site::{Site, unless_permanent};
 use crate::federation::{consent, posts};
 use gaggle_base::id::UserId;
-use gaggle_base::{capability, limits};
+use gaggle_base::limits;
 use gaggle_client::v2::federation_model::{Object, Received, Toggle};
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, Operation, PageOf, PostId, PostView, Timeline, Value, key_of};
@@ -71,9 +71,8 @@ pub(crate) async fn apply(
         Kind::Announce(_) if !activity.is_public => Box::pin(private_boost(fetcher, sender, activity)).await?,
         Kind::Follow(_) | Kind::Block(_) | Kind::Like(_) | Kind::Announce(_) => {
             let toggle = toggle_with_fetch(fetcher, sender, activity).await?;
-            let is_unlisted = activity.is_unlisted && sender.supports(capability::REMOTE_AUDIENCES);
             toggle.map(|toggle| match toggle {
-                Toggle::Boost(post) if is_unlisted => Received::UnlistedBoost(id_of(site, activity), post),
+                Toggle::Boost(post) if activity.is_unlisted => Received::UnlistedBoost(id_of(site, activity), post),
                 toggle => Received::Toggle(id_of(site, activity), toggle),
             })
         }
@@ -130,7 +129,7 @@ async fn undo(site: &Site, activity: &Activity, object: &Reference) -> ApiResult
 async fn private_boost(fetcher: &mut Fetcher<'_>, sender: &Remote, activity: &Activity) -> ApiResult<Option<Received>> {
     let is_for_followers =
         activity.recipients.iter().any(|uri| sender.actor.followers.as_deref() == Some(uri.as_str()));
-    let Some(object) = boosted(activity).filter(|_| is_for_followers && sender.has_full_federation()) else {
+    let Some(object) = boosted(activity).filter(|_| is_for_followers) else {
         return Ok(None);
     };
     check_followed(sender)?;

@@ -9,10 +9,10 @@ use crate::federation::accounts::Remote;
 use crate::federation::site::Site;
 use crate::server::quotas::deferred_quota::{Intent, Usage};
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::Hlc;
-use gaggle_base::{capability, limits};
 use gaggle_client::v2::delivery_model::{DeferredActivity, DeferredPart};
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value, if_upgraded, key_of};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of};
 use gaggle_client::{LocalStatus, Reached};
 use gaggle_federation::{Activity, Document, Kind};
 use gaggle_protocol::model::tagged;
@@ -37,7 +37,7 @@ pub(crate) async fn remove(site: &Site, keys: Vec<UserId>) -> ApiResult<()> {
     Ok(site.client.write_in_batches(keys.into_iter().map(|key| set(key, Value::Off)).collect()).await?)
 }
 
-/// Stores an activity for the missing hosts. Returns `false` if its sender has no space left, or the cluster is too old.
+/// Stores an activity for the missing hosts. Returns `false` if its sender has no space left.
 pub(crate) async fn try_store(
     site: &Site,
     signer: &Remote,
@@ -47,13 +47,7 @@ pub(crate) async fn try_store(
 ) -> ApiResult<bool> {
     let uri = &signer.actor.uri;
     let hosts = reached.missing().map(|host| host.to_string()).collect();
-    let body = if site.client.supports(capability::DEFERRED_CONTEXT).await? {
-        tagged::encode(&DeferredActivity { signer: uri.clone(), hosts, document: document.to_vec() })
-    } else if signer.has_recovery() && uri == activity.actor.as_str() {
-        document.to_vec()
-    } else {
-        return Ok(false);
-    };
+    let body = tagged::encode(&DeferredActivity { signer: uri.clone(), hosts, document: document.to_vec() });
     let intent = if matches!(activity.kind, Kind::Undo(_) | Kind::Delete(_)) { Intent::Retract } else { Intent::Add };
     if !try_reserve(site, uri, document.len(), intent).await? {
         LocalStatus::get().count(DEFERRED_OVERFLOW);
@@ -92,7 +86,7 @@ pub(crate) fn usage(waiting: &[Deferred]) -> Usage {
 
 /// All activities that wait, the oldest first.
 pub(crate) async fn all(site: &Site) -> ApiResult<Vec<Deferred>> {
-    let mut parts = if_upgraded(site.client.records::<DeferredPart>().await)?.unwrap_or_default();
+    let mut parts = site.client.records::<DeferredPart>().await?;
     parts.sort_by_key(|part| part.value.index);
     let mut activities = BTreeMap::<UserId, (Hlc, Vec<u8>, Vec<UserId>)>::new();
     for part in parts {

@@ -30,7 +30,7 @@ pub(crate) async fn receive(site: &Site, sender: &Remote, received: Received) ->
         Err(ClientError::Refused(error)) if error.code == ErrorCode::Blocked => {}
         result => result?,
     }
-    if may_expect_follow && sender.has_recovery() && record(Collection::Follow).await? == Value::Off {
+    if may_expect_follow && record(Collection::Follow).await? == Value::Off {
         site.client.queue_repair(&Outgoing::new(user, Activity::Reject, vec![sender.user], site.now())).await?;
     }
     Ok(())
@@ -60,7 +60,7 @@ fn id_of(follow: &Reference) -> Option<UserId> {
 /// Applies an `Accept`. Fails with 404 if this host knows no such request.
 pub(crate) async fn accept(site: &Site, sender: &Remote, follower: UserId, follow: &Reference) -> ApiResult<()> {
     // A late approval of an ended follow does not cover a new request. Other programs may name an old id for a new one.
-    if let Some(id) = id_of(follow).filter(|_| sender.has_recovery() && is_of_gaggle(&sender.actor.uri)) {
+    if let Some(id) = id_of(follow).filter(|_| is_of_gaggle(&sender.actor.uri)) {
         let named = Outgoing::new(follower, Activity::Toggle(id, Toggle::Follow(sender.user)), Vec::new(), site.now());
         if site.client.read(reads::federation::current(Box::new(named))).await?.is_empty() {
             let follow = site.client.account_record(follower, Collection::Follow, RecordKey::Account(sender.user));
@@ -79,7 +79,7 @@ pub(crate) async fn accept(site: &Site, sender: &Remote, follower: UserId, follo
 /// Responds to the `Accept` of a follow that this host does not know with an `Undo`, unless another host may know it.
 pub(crate) async fn disown(site: &Site, sender: &Remote, follower: UserId, follow: &Reference) -> ApiResult<()> {
     let is_local = site.client.account_state(follower).await?.is_some_and(|state| state.actor.is_none());
-    let Some(id) = id_of(follow).filter(|_| is_local && sender.has_recovery()) else { return Ok(()) };
+    let Some(id) = id_of(follow).filter(|_| is_local) else { return Ok(()) };
     if site.client.status().await?.hosts.iter().any(|host| !host.up || host.lag > 0) {
         return Err(known_elsewhere("follow"));
     }

@@ -92,7 +92,7 @@ pub(crate) async fn is_ignored(site: &Site, sender: &Remote, activity: &Activity
     if sender.actor.uri == activity.actor.as_str() && (is_retraction(activity) || may_lift) {
         return Ok(false);
     }
-    if sender.has_recovery() && sanctions::is_changing(site, sender.user).await? {
+    if sanctions::is_changing(site, sender.user).await? {
         return Err(unavailable("The rules for your server are changing. Try again later"));
     }
     Ok(true)

@@ -2,17 +2,13 @@
 
 use url::Url;
 
-use crate::compat;
 use crate::error::{ApiError, ApiResult};
 use crate::federation::accounts;
 use crate::federation::fetch::Fetcher;
 use crate::federation::site::{Site, unless_permanent};
 use gaggle_base::id::UserId;
-use gaggle_client::v2::federation_model::{AccountState, Page};
-use gaggle_client::v2::{Collection, Operation, Query, Related, reads};
-
-/// The followers that one query returns.
-const PAGE: u32 = 100;
+use gaggle_client::v2::federation_model::AccountState;
+use gaggle_client::v2::reads;
 
 /// An account with its current aliases. A remote one is fetched again, because its user may have just added one.
 pub async fn current_state(site: &Site, user: UserId) -> ApiResult<AccountState> {
@@ -29,30 +25,11 @@ pub(crate) async fn with_aliases(fetcher: &mut Fetcher<'_>, uri: &Url) -> ApiRes
     Ok(state)
 }
 
-/// The move with a primary before version 13. Only the old account sees all its followers.
-async fn only_follows(site: &Site, old: UserId, new: UserId) -> ApiResult<()> {
-    let actor = site.client.account_state(old).await?.and_then(|state| state.actor);
-    let reader = actor.map_or_else(|| site.client.as_account(old), |actor| site.client.as_remote(&actor.uri));
-    let followers = Related::To(format!("~{old}"), Collection::Follow);
-    let mut before = None;
-    loop {
-        let page = reader.profiles(Query::new_related(followers.clone(), before, PAGE)).await?;
-        let Some(last) = page.last() else { return Ok(()) };
-        before = Some(last.user);
-        for follower in page.iter().filter(|follower| follower.remote.is_none() && follower.user != new) {
-            let ops = vec![Operation::follow(format!("~{new}")), Operation::unfollow(format!("~{old}"))];
-            unless_permanent(site.client.as_account(follower.user).write_all(ops).await.map_err(ApiError::from))?;
-        }
-    }
-}
-
 /// A retry continues where an attempt has ended. A follower whom the new account blocks stays.
 pub async fn carry_over(site: &Site, old: UserId, new: UserId) -> ApiResult<()> {
     let mut after = None;
     loop {
-        let page: Option<Page<(UserId, Vec<Operation>)>> =
-            compat::try_read(&site.client, reads::federation::carry_over(old, new, after)).await?;
-        let Some(page) = page else { return only_follows(site, old, new).await };
+        let page = site.client.read(reads::federation::carry_over(old, new, after)).await?;
         for (user, ops) in page.items {
             unless_permanent(site.client.as_account(user).write_in_batches(ops).await.map_err(ApiError::from))?;
         }

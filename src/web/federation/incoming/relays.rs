@@ -136,7 +136,7 @@ async fn store_response(site: &Site, sender: &Remote, kind: &Kind, follow: &Url)
     let state = if matches!(kind, Kind::Accept(_)) { RelayState::Accepted } else { RelayState::Rejected };
     let actor = sender.actor.uri.parse::<Url>().map_err(ApiError::internal)?;
     // This gateway may not have read the subscription yet.
-    for relay in site.client.values_if_supported::<Relay>().await? {
+    for relay in site.client.values::<Relay>().await? {
         let is_its_own =
             follow_id(site, &relay) == follow.as_str() && relay.url.parse().is_ok_and(|url| same_origin(&url, &actor));
         if is_its_own && ![RelayState::Removed, state].contains(&relay.state) {

@@ -7,7 +7,7 @@ use url::Url;
 use crate::error::{ApiError, ApiResult};
 use crate::federation::accounts::{Remote, cut};
 use crate::federation::site::Site;
-use gaggle_base::{capability, limits};
+use gaggle_base::limits;
 use gaggle_client::Barrier;
 use gaggle_client::v2::admin_model::{Classification, Report};
 use gaggle_client::v2::federation_model::Object;
@@ -40,10 +40,7 @@ pub(crate) async fn of(site: &Site, sender: &Remote, objects: &[Url], comment: &
     let mut posts = Vec::new();
     let mut addressed = BTreeSet::new();
     for post in found.iter().flatten().cloned().filter_map(Object::into_post).filter(|post| post.author == account) {
-        let reader = match sender.supports(capability::REMOTE_AUDIENCES) {
-            true => site.client.read(reads::federation::reader_at_server(sender.user, post.clone())).await?,
-            false => None,
-        };
+        let reader = site.client.read(reads::federation::reader_at_server(sender.user, post.clone())).await?;
         let Some(view) = site.client.federated_post(reader.unwrap_or(sender.user), post.clone()).await? else {
             continue;
         };

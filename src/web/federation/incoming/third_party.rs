@@ -17,7 +17,6 @@ use crate::federation::{consent, posts};
 use crate::retry::Retry;
 use crate::server::federation::Work;
 use crate::server::state::Gateway;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::PostId;
@@ -107,7 +106,7 @@ async fn delete_stored(fetcher: &mut Fetcher<'_>, author: &Remote, uri: &Url, po
     }
     let received = match posts::fetch(fetcher, uri).await {
         // Anybody can claim to forward a delete, and a 404 may come from a proxy.
-        Err(error) if error.is_not_found() && !error.is_gone() && author.has_recovery() => Received::Missing,
+        Err(error) if error.is_not_found() && !error.is_gone() => Received::Missing,
         Err(error) if error.is_not_found() => Received::Delete,
         Err(error) => return Err(error),
         Ok(_) => return fetch_later(site, uri, None).await,
@@ -119,7 +118,7 @@ async fn delete_stored(fetcher: &mut Fetcher<'_>, author: &Remote, uri: &Url, po
 async fn fetch_later(site: &Site, uri: &Url, updated: Option<Wall>) -> ApiResult<()> {
     let Some(post) = posts::stored(site, uri).await? else { return Ok(()) };
     let has_budget = site.federation.take(Work::ForwardOfServer, &format!("fetches from {}", authority(uri))).is_ok();
-    if !has_budget || !site.client.supports(capability::FORWARDING).await? {
+    if !has_budget {
         return Ok(());
     }
     let deadline = site.caches_expire();

@@ -93,10 +93,6 @@ pub(crate) async fn attempt(
 /// Whether an activity needs a local post or account that only another host can have. A post that the sender may not know
 /// of counts too, so that the response does not reveal it (P12).
 async fn lacks_target(site: &Site, sender: &Remote, activity: &Activity) -> ApiResult<bool> {
-    // An older cluster does not know the query.
-    if !sender.has_recovery() {
-        return Ok(false);
-    }
     let Targets { post, accounts } = Targets::of(activity);
     let local = |uri: &str| Object::of_local_uri(site.base(), uri);
     let accounts = accounts.into_iter().filter(|uri| matches!(local(uri.as_str()), Some(Object::Account(_))));

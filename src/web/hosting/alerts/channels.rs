@@ -13,7 +13,7 @@ use super::webhook::{call, payload};
 use crate::entities::account::handle;
 use crate::entities::dates::wall_time;
 use crate::hosting::services::smtp::Sender;
-use crate::hosting::services::{Record, Service, is_failure};
+use crate::hosting::services::{Record, is_failure};
 use crate::outbound::Outbound;
 use crate::retry::Retry;
 use crate::server::admins;
@@ -25,6 +25,7 @@ use gaggle_client::v2::{Client, Collection, RecordKey, Role, key_of, operator_id
 use gaggle_client::{Alarm, ClientError};
 use gaggle_engine::jobs::{Channel, Stage};
 use gaggle_node::files::EventFolder;
+use gaggle_protocol::wire::event_states::OutsideService;
 
 /// How long one message may take.
 const SEND_MAX: Duration = Duration::from_secs(30);
@@ -156,7 +157,7 @@ impl<'a> Channels<'a> {
         let mut record = Record::load(self.events.clone()).await;
         record.set(&subject(target), result.as_ref().copied().map_err(|retry| retry.error.as_str())).await;
         if result.is_ok() && matches!(target, Target::Mail { .. }) {
-            record.set(Service::Mail.subject(), Ok(())).await;
+            record.set(&OutsideService::Mail, Ok(())).await;
         }
         result
     }
@@ -201,7 +202,10 @@ impl<'a> Channels<'a> {
     }
 }
 
-/// How the events of a channel begin. All releases must agree on it.
-fn subject(target: &Target<'_>) -> String {
-    format!("the {target} for alerts")
+fn subject(target: &Target<'_>) -> OutsideService {
+    match target {
+        Target::Webhook(_) => OutsideService::Webhook,
+        Target::Ping(_) => OutsideService::Ping,
+        Target::Mail { name, .. } => OutsideService::AlertMail(name.clone()),
+    }
 }

@@ -108,7 +108,7 @@ impl Monitor {
         let (end, host) = health.gateways.iter().filter_map(|one| Some((one.certificate_expires?, one.host))).min()?;
         let text = format!("the certificate of {host} is valid only until {}: install a new one", shown_time(end));
         let is_near = end < unix_now() + own.warning_period();
-        is_near.then(|| ActiveAlarm { key: "certificate".to_owned(), host: Some(host), text })
+        is_near.then(|| ActiveAlarm { key: "certificate".to_owned(), host: Some(host), text, kind: None })
     }
 
     async fn report(&mut self) -> Result<(), ClientError> {

@@ -7,6 +7,8 @@ use super::probe::Outcome;
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::topology::{Settings, Topology};
 use gaggle_client::{Alarm, ClusterHealth};
+use gaggle_protocol::model::cluster::alert::AlarmKind;
+use gaggle_protocol::wire::previous;
 
 /// How many ports of other hosts a gateway finds blocked. Releases that check none do not report it.
 pub(super) const BLOCKED_GAUGE: &str = "blocked_ports";
@@ -71,22 +73,22 @@ pub(super) fn alarms(me: HostId, blocked: &[(HostId, Port)]) -> Vec<Alarm> {
     let alarm = |of_host: &[(HostId, Port)]| {
         let host = of_host.first()?.0;
         let ports = Vec::from_iter(of_host.iter().map(|(_, port)| *port));
-        let code =
-            if ports.iter().any(|port| port.service == Service::Gateway) { GATEWAY_BLOCKED } else { PORT_BLOCKED };
-        let problem = format!("{}{me} on {}", subject(host), firewall::names(&ports));
-        Some(Alarm::new(code, problem, format_args!("if it has a firewall, run {} there", firewall::allow(&ports))))
+        let has_gateway = ports.iter().any(|port| port.service == Service::Gateway);
+        let code = if has_gateway { GATEWAY_BLOCKED } else { PORT_BLOCKED };
+        let problem = format!("{}{me} on {}", previous::blocked_host(host), firewall::names(&ports));
+        let alarm =
+            Alarm::new(code, problem, format_args!("if it has a firewall, run {} there", firewall::allow(&ports)));
+        Some(Alarm { kind: has_gateway.then_some(AlarmKind::GatewayBlocked(host)), ..alarm })
     };
     blocked.chunk_by(|one, next| one.0 == next.0).filter_map(alarm).collect()
 }
 
-/// How an alarm about a host begins. That host recognises it by this, so all releases must agree on it.
-fn subject(host: HostId) -> String {
-    format!("{host} cannot be reached from ")
-}
-
 /// Whether all other hosts that check `host`'s gateway find it blocked. If only some do, the fault may be theirs.
 pub(crate) fn is_unreachable(host: HostId, health: &ClusterHealth) -> bool {
-    let is_about_host = |alarm: &Alarm| alarm.code == GATEWAY_BLOCKED && alarm.problem.starts_with(&subject(host));
+    let is_about_host = |alarm: &Alarm| {
+        alarm.kind == Some(AlarmKind::GatewayBlocked(host))
+            || (alarm.code == GATEWAY_BLOCKED && alarm.problem.starts_with(&previous::blocked_host(host)))
+    };
     let mut checkers = (health.processes.iter())
         .filter(|report| health.gateways.iter().any(|other| other.process == report.process && other.host != host))
         .filter(|report| report.gauges.iter().any(|gauge| gauge.name == BLOCKED_GAUGE))

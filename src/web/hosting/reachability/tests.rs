@@ -5,7 +5,6 @@ use gaggle_base::id::HostId;
 use super::firewall::{Port, Service};
 use super::probe::Outcome::{self, Dropped, Open, Refused, Unknown};
 use super::*;
-use gaggle_base::build;
 use gaggle_engine::wire::health::{Alarm, ClusterHealth, GatewayStatus, Gauge, ProcessReport};
 
 fn host(name: &str) -> HostId {
@@ -17,12 +16,10 @@ fn health(gauge: &str, up: &[(&str, Option<u64>)]) -> ClusterHealth {
     let mut health = ClusterHealth::default();
     for (name, value) in up {
         let process: ProcessId = format!("{name}1").parse().unwrap();
-        let gauges = Vec::from_iter(value.map(|value| Gauge::from_parts(gauge.to_owned(), value)));
+        let gauges = Vec::from_iter(value.map(|value| Gauge { name: gauge.to_owned(), value }));
         health.hosts_up.push(host(name));
-        health.processes.push(build!(ProcessReport { gauges, ..ProcessReport::from_parts(process) }));
-        health
-            .gateways
-            .push(build!(GatewayStatus { is_listening: true, ..GatewayStatus::from_parts(process, host(name), 0) }));
+        health.processes.push(ProcessReport { gauges, ..ProcessReport::from_parts(process) });
+        health.gateways.push(GatewayStatus { is_listening: true, ..GatewayStatus::from_parts(process, host(name), 0) });
     }
     health
 }

@@ -14,6 +14,7 @@ use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_client::Alarm;
 use gaggle_engine::jobs::{ServiceFailure, ServiceWatch};
+use gaggle_protocol::wire::event_states::OutsideService;
 pub(crate) use record::{Record, is_failure};
 
 /// An outside service.
@@ -27,12 +28,11 @@ pub(crate) enum Service {
 impl Service {
     const ALL: [Self; 3] = [Self::Mail, Self::Push, Self::Deliveries];
 
-    /// How its events begin. All releases must agree on it.
-    pub(crate) fn subject(self) -> &'static str {
+    pub(crate) fn subject(self) -> OutsideService {
         match self {
-            Self::Mail => "sending e-mail",
-            Self::Push => "sending push messages",
-            Self::Deliveries => "delivery to other servers",
+            Self::Mail => OutsideService::Mail,
+            Self::Push => OutsideService::Push,
+            Self::Deliveries => OutsideService::Deliveries,
         }
     }
 
@@ -90,7 +90,7 @@ impl<'a> Watched<'a> {
 
     /// Brings the record and the watch up to date with each other. The later knowledge wins.
     async fn update(&self, record: &mut Record) {
-        let subject = self.service.subject();
+        let subject = &self.service.subject();
         let last = record.newest(subject).map(|event| (event.time, is_failure(event)));
         if let Some((at, false)) = last {
             self.watch().on_success(at, None);
@@ -112,7 +112,7 @@ pub(crate) async fn alarms(gateway: &Gateway, record: &mut Record) -> Vec<Alarm>
     let mut alarms = Vec::new();
     for service in Service::ALL.into_iter().filter(|service| service.is_used(gateway)) {
         Watched::new(gateway, service).update(record).await;
-        alarms.extend(record.failure(service.subject()).map(|problem| service.alarm(problem)));
+        alarms.extend(record.failure(&service.subject()).map(|problem| service.alarm(problem)));
     }
     alarms
 }

@@ -5,14 +5,12 @@
 
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
-use gaggle_engine::wire::events::{Event, EventKind, Recorded};
+use gaggle_engine::wire::events::{EventKind, Recorded};
 use gaggle_net::tasks::spawn_blocking;
 use gaggle_node::files::EventFolder;
+use gaggle_protocol::wire::event_states::{OutsideService, State};
 
-/// What the event of a failure says was done.
-const RAISED: &str = "raised an alarm";
-
-/// The events about services. A service is named by the *subject* with which its events begin.
+/// The events about services.
 pub(crate) struct Record {
     folder: EventFolder,
     /// The newest comes first.
@@ -33,30 +31,29 @@ impl Record {
         self.events.iter().any(is_failure)
     }
 
-    pub(crate) fn newest(&self, subject: &str) -> Option<&Recorded> {
-        let start = format!("{subject} ");
-        self.events.iter().find(|event| event.found.starts_with(&start))
+    pub(crate) fn newest(&self, service: &OutsideService) -> Option<&Recorded> {
+        self.events.iter().find(|event| event.state().is_some_and(|state| state.service() == Some(service)))
     }
 
     /// What is wrong with a service, if it fails.
-    pub(crate) fn failure(&self, subject: &str) -> Option<&str> {
-        self.newest(subject).filter(|event| is_failure(event)).map(|event| event.found.as_str())
+    pub(crate) fn failure(&self, service: &OutsideService) -> Option<&str> {
+        self.newest(service).filter(|event| is_failure(event)).map(|event| event.found.as_str())
     }
 
-    /// Records an event if a service has begun to fail, gives another answer, or works again.
-    pub(crate) async fn set(&mut self, subject: &str, outcome: Result<(), &str>) {
-        let problem = outcome.err().map(|answer| format!("{subject} fails: {answer}"));
-        if problem.as_deref().map(without_times) == self.failure(subject).map(without_times) {
+    /// Records an event if a service has begun to fail, gives another response, or works again.
+    pub(crate) async fn set(&mut self, service: &OutsideService, outcome: Result<(), &str>) {
+        let event = match outcome {
+            Ok(()) => State::Works(service.clone()).event(""),
+            Err(response) => State::Fails(service.clone()).event(response),
+        };
+        let problem = outcome.is_err().then_some(event.found.as_str());
+        if problem.map(without_times) == self.failure(service).map(without_times) {
             return;
         }
-        let event = match problem {
-            Some(problem) => Event::new(EventKind::Alert, problem, RAISED),
-            None => Event::new(EventKind::Alert, format!("{subject} works again"), "cleared the alarm"),
-        };
         tracing::warn!("{}", event.found);
 
         let folder = self.folder.clone();
-        let after = self.newest(subject).map_or(Wall(0), |last| last.time);
+        let after = self.newest(service).map_or(Wall(0), |last| last.time);
         // The task fails only if the process ends.
         let _ = spawn_blocking(move || folder.record_after(&event, after)).await;
         *self = Self::load(self.folder.clone()).await;
@@ -65,7 +62,7 @@ impl Record {
 
 /// Whether an event says that its service fails.
 pub(crate) fn is_failure(event: &Recorded) -> bool {
-    event.done == RAISED
+    matches!(event.state(), Some(State::Fails(_)))
 }
 
 /// The words of an answer without the long numbers. An error about an expired certificate has the current time.

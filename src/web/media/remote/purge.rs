@@ -14,9 +14,8 @@ use crate::error::ApiResult;
 use crate::media::response::blocking;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
-use gaggle_base::{build, limits};
+use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
 use gaggle_client::v2::{Client, PostId, TimeRange, reads};
 use gaggle_federation::http_url;
@@ -43,7 +42,6 @@ struct Purge {
 
 impl Worker for Purge {
     const TASK: &str = "purge the cache of remote media";
-    const NEEDS: u16 = capability::STANDING;
 
     async fn step(&mut self, gateway: &Arc<Gateway>) -> Step {
         purge(&gateway.client(), &self.cache, &mut self.next_sweep).await?;
@@ -60,7 +58,7 @@ async fn purge(operator: &Client, cache: &Arc<Cache>, next_sweep: &mut Option<In
         return Ok(());
     }
     let is_due = next_sweep.is_none_or(|at| at <= Instant::now());
-    let mut range = build!(TimeRange { limit: PAGE_POSTS, ..TimeRange::ALL });
+    let mut range = TimeRange { limit: PAGE_POSTS, ..TimeRange::ALL };
     loop {
         let page = operator.read(reads::standing::removed_media(range)).await?;
         let urls = Vec::from_iter(page.found.iter().flat_map(|(_, urls)| urls).filter_map(|url| http_url(url)));

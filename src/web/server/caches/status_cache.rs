@@ -121,7 +121,6 @@ fn is_reusable(post: &PostView) -> bool {
 mod tests {
     use super::*;
     use crate::entities::account::Account;
-    use gaggle_base::build;
     use gaggle_base::id::{Seq, VersionVector};
     use gaggle_client::v2::{Collection, PostDetails, Profile, Timestamp};
 
@@ -130,15 +129,15 @@ mod tests {
         let id = "a".parse().unwrap();
         let author = "Ann".to_owned();
         let text = text.to_owned();
-        build!(PostView {
+        PostView {
             cursor: VersionVector::new(),
             details: PostDetails::default(),
             ..PostView::from_parts(id, author, timestamp, Seq::ZERO, text)
-        })
+        }
     }
 
     fn render(cache: &StatusCache, post: &PostView) -> Option<String> {
-        let profile = build!(Profile { name: "Ann".to_owned(), ..Profile::default() });
+        let profile = Profile { name: "Ann".to_owned(), ..Profile::default() };
         let ann = Arc::new(Account::new(profile, "http://g", Arc::default()).unwrap());
         cache
             .render(post, &Accounts::from([("ann".to_owned(), Some(ann))]), &"http://g".into())
@@ -157,9 +156,9 @@ mod tests {
         let json = render(&cache, &first);
         assert!(json.is_some());
         assert_eq!(get(&cache, &first), json);
-        let with = |details| build!(PostView { details, ..first.clone() });
-        let liked = with(build!(PostDetails { likes: 1, ..PostDetails::default() }));
-        let bookmarked = with(build!(PostDetails { marks: vec![Collection::Bookmark], ..PostDetails::default() }));
+        let with = |details| PostView { details, ..first.clone() };
+        let liked = with(PostDetails { likes: 1, ..PostDetails::default() });
+        let bookmarked = with(PostDetails { marks: vec![Collection::Bookmark], ..PostDetails::default() });
         assert_eq!([&post(1, "edited"), &liked, &bookmarked].map(|post| get(&cache, post)), [None, None, None]);
         assert_ne!(render(&cache, &bookmarked), json);
         assert_eq!(get(&cache, &first), json, "one reader's version displaces nothing");

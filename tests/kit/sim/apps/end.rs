@@ -3,9 +3,8 @@
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
-use gaggle_client::v2::{Collection, FollowState, PostView, PostsQuery, Query, QueryResponse, Scope, Timeline};
-use gaggle_engine::service::answer::QueryRequest;
-use gaggle_engine::service::query as v1;
+use gaggle_client::v2::{Collection, FollowState, PostView, PostsQuery, Query, QueryResponse, Timeline};
+use gaggle_engine::dispatch::query::QueryRequest;
 
 use super::super::history::apps::{FinalPost, FinalState, Intent, Toggle};
 use super::super::history::{Guarantee, Violation};
@@ -87,10 +86,7 @@ impl World {
 
     /// `None` if the query is rejected, as for an account that was lost with a disk.
     fn final_query(&self, app: usize, query: Query) -> Option<QueryResponse> {
-        let reader = v1::Query { user: UserId::of(&key(app)), question: v1::Question::WhoAmI };
-        let mut request = QueryRequest::of_v1(reader, self.disks[0].vector(), Readers::Everybody);
-        request.query = query;
-        request.scope = Scope::All;
+        let request = QueryRequest::new(UserId::of(&key(app)), query, Readers::Everybody, self.disks[0].vector());
         request.evaluate(&self.seen_rows(0)).ok()
     }
 }

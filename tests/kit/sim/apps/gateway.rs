@@ -13,15 +13,15 @@ use std::time::Duration;
 
 use gaggle_base::error::{Advice, ErrorCode, Reason, Refusal};
 use gaggle_base::id::{ClientId, EntryId, PublicKey, RequestId, Seq, SessionToken};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
-use gaggle_base::{capability, limits};
 use gaggle_client::v2::{
     Action, Collection, InboxState, KEYED_PREFIX, NewPost, Operation, PersonalQuery, PostId, PostRef, Query,
     QueryResponse, Scope, Value, Visibility,
 };
 use gaggle_client::{Attempts, Timing};
 use gaggle_engine::mesh::io::{Input, Rank};
-use gaggle_engine::service::commit::{Write, WriteId};
+use gaggle_engine::service::{Write, WriteId};
 use gaggle_engine::wire::client::{ActTerms, Attempt, Command, Request, RequestBody, Response, ServerFrame};
 use gaggle_engine::wire::heartbeat::Duty;
 use gaggle_protocol::model::requests::act::Predecessors;
@@ -316,7 +316,7 @@ impl World {
         let input = if matches!(step, Step::Write) {
             let (terms, not_after) = self.act_terms(request);
             let unread = self.unread(request, &terms);
-            let terms = self.with_late_mutant(terms);
+            let terms = self.unless_caught_up(request, terms);
             let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, unread, is_abandoned };
             self.history.apps.acts[act].attempts.push(sent);
             if self.faults.active && self.apps.dice.chance(DELAYED) {
@@ -372,7 +372,6 @@ impl World {
         let mut new = found.attempts.terms(Wall(now), age, || !found.is_abandoned);
         new.is_keyed = found.id.as_str().starts_with(KEYED_PREFIX);
         new.follows = found.follows;
-        new.read_at = new.effect_at.map(|at| Wall(at.0 + (found.read_at - found.arrived_at)));
         let end = self.clock + (new.not_after.unwrap().0 - now);
         let (mut terms, end) = *self.http_request(request).terms.get_or_insert((new, end));
         terms.not_after.take_if(|_| self.has_bug(AppBug::NoLease));
@@ -384,13 +383,16 @@ impl World {
 
     /// When a late request has arrived and was read, if its write must lose to the acts between.
     fn unread(&self, request: u64, terms: &ActTerms) -> Option<(u64, u64)> {
-        let HttpRequest { host, arrived_at, read_at, .. } = self.apps.requests[&request];
-        let is_upgraded = self.disks[host].version() >= capability::LATE_ACTS;
-        (terms.effect_at.is_some() && terms.follows.is_none() && is_upgraded).then_some((arrived_at, read_at))
+        let HttpRequest { arrived_at, read_at, .. } = self.apps.requests[&request];
+        (terms.effect_at.is_some() && terms.follows.is_none()).then_some((arrived_at, read_at))
     }
 
-    fn with_late_mutant(&self, mut terms: ActTerms) -> ActTerms {
-        if self.has_bug(AppBug::LateWins) {
+    /// A late write is not backdated if every host has responded to its gateway, and its own host holds all that they do.
+    fn unless_caught_up(&self, request: u64, mut terms: ActTerms) -> ActTerms {
+        let HttpRequest { gateway, host, .. } = self.apps.requests[&request];
+        let held = self.disks[host].vector();
+        let is_covered = |other: usize| self.reaches(gateway, other) && held.covers(&self.disks[other].vector());
+        if (0..self.disks.len()).all(is_covered) || self.has_bug(AppBug::LateWins) {
             terms.effect_at = None;
         }
         terms
@@ -421,9 +423,8 @@ impl World {
 
     pub(super) fn on_gateway_frame(&mut self, gateway: usize, host: usize, frame: ServerFrame) {
         let ServerFrame::Response { number, token, result } = frame else { return };
-        let is_expired = result
-            .as_ref()
-            .is_err_and(|error| matches!(error.reason(), Some(Reason::LeaseExpired | Reason::Overtaken)));
+        let is_expired =
+            result.as_ref().is_err_and(|error| matches!(error.reason, Some(Reason::LeaseExpired | Reason::Overtaken)));
         self.history.apps.tally.expired += u64::from(is_expired);
         if !self.reaches(gateway, host) {
             return;
@@ -480,7 +481,7 @@ impl World {
         let clock = self.clock;
         let found = self.http_request(request);
         match (error.code.advice(), &found.step) {
-            _ if let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason() => {
+            _ if let Some(reason @ (Reason::LeaseExpired | Reason::Overtaken)) = error.reason => {
                 found.terms = None;
                 let took = Duration::from_micros(clock - found.arrived_at);
                 if !found.attempts.on_returned(reason, took, || !found.is_abandoned) {

@@ -4,7 +4,7 @@ use crate::sim::history::{Guarantee, Violation};
 use gaggle_base::limits;
 use gaggle_base::time::micros;
 use gaggle_base::topology::PostsKept;
-use gaggle_engine::service::commit::{Write, WriteId, store_state};
+use gaggle_engine::service::{Write, WriteId, store_state};
 use gaggle_engine::social::tables::schema::Entry;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -72,8 +72,7 @@ impl World {
         let rows = &self.disks[host].tables;
         let state = store_state(rows);
         let now = crate::sim::clock::Clocks::default().wall(self.clock);
-        state.version >= limits::VERSION_10
-            && calendar::load(rows).date(state.hlc).0 > now.0 + micros(limits::DATE_LEAD_MAX) + SKEW
+        state.version >= 10 && calendar::load(rows).date(state.hlc).0 > now.0 + micros(limits::DATE_LEAD_MAX) + SKEW
     }
 }
 

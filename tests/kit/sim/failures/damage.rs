@@ -11,7 +11,7 @@
 use gaggle_base::id::VersionVector;
 use gaggle_engine::mesh::damage::{self, Condition, DamagedStore, Upkeep};
 use gaggle_engine::mesh::io::Input;
-use gaggle_engine::service::log;
+use gaggle_engine::service;
 use gaggle_engine::service::salvage::Salvage;
 use gaggle_engine::wire::client::{Response, ServerFrame};
 use gaggle_engine::wire::files::Replica;
@@ -101,7 +101,7 @@ impl World {
     /// The readable entries of a host beyond a vector; none if its log no longer reaches back that far.
     fn salvage(&self, host: usize, held: &VersionVector, unreadable: usize) -> Salvage {
         let after: Vec<_> = self.disks[host].vector().iter().map(|(origin, _)| (origin, held.get(origin))).collect();
-        let read = log::read_log(&self.disks[host].tables, &after, usize::MAX);
+        let read = service::read_log(&self.disks[host].tables, &after, usize::MAX);
         let mut salvage = Salvage::beyond(held);
         let entries = read.batches.iter().filter(|_| read.cut.is_empty()).flat_map(|batch| &batch.entries);
         entries.rev().skip(unreadable).for_each(|entry| salvage.add(entry));
@@ -153,7 +153,7 @@ impl World {
     /// P13: a store that is being refilled serves nobody.
     pub(crate) fn check_refill_gate(&self, proc: usize, frame: &ServerFrame) -> Verdict {
         let serves =
-            matches!(frame, ServerFrame::Response { result: Ok(Response::Written(_) | Response::Answer(_)), .. });
+            matches!(frame, ServerFrame::Response { result: Ok(Response::Written(_) | Response::Queried(_)), .. });
         if serves && self.is_refilling(proc) {
             let what = format!("{} responds before its store is refilled: {frame:?}", self.procs[proc].id);
             return Err(Violation { promise: Guarantee::P13, what });

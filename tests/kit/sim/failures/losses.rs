@@ -5,7 +5,7 @@
 //! time.
 
 use gaggle_base::id::VersionVector;
-use gaggle_engine::service::commit;
+use gaggle_engine::service;
 
 use crate::sim::Mutant;
 use crate::sim::disk::Disk;
@@ -84,7 +84,7 @@ impl World {
         let Some(Backup(mut disk, facts)) = self.take_backup() else { return };
         self.kill_host(host);
         if !self.is(Mutant::OldIncarnation) {
-            commit::forget_origin(&mut disk.tables);
+            service::forget_origin(&mut disk.tables);
         }
         self.replace_disk(host, disk, facts);
     }

@@ -10,9 +10,11 @@ use std::collections::BTreeSet;
 use gaggle_base::id::{ProcessId, VersionVector};
 use gaggle_client::v2::{Collection, Payload};
 use gaggle_engine::mesh::io::Input;
-use gaggle_engine::service::commit::{self, Committed, WriteOutcome};
-use gaggle_engine::service::rows::{Rows, Table, Walk};
-use gaggle_engine::service::{digest_of, faults};
+use gaggle_engine::replica::digest::digest_of;
+use gaggle_engine::replica::rows::{Rows, Table, Walk};
+use gaggle_engine::service;
+use gaggle_engine::service::faults;
+use gaggle_engine::service::{Committed, WriteOutcome};
 use gaggle_engine::wire::peer::PeerMessage;
 
 use super::losses::Backup;
@@ -141,7 +143,7 @@ impl World {
             let disk = &mut self.disks[host];
             faults::lose_request(&mut disk.tables, &key);
             disk.journal.reset();
-            disk.store_state = Some(commit::store_state(&disk.tables));
+            disk.store_state = Some(service::store_state(&disk.tables));
             self.falsify_vectors(Falsified::All);
         }
     }
@@ -185,7 +187,7 @@ impl World {
             return;
         }
         if let Some(host) =
-            self.disks.iter().position(|disk| digest_of(&disk.tables) != commit::store_state(&disk.tables).digest)
+            self.disks.iter().position(|disk| digest_of(&disk.tables) != service::store_state(&disk.tables).digest)
         {
             self.judge(unhealed(format!("the digest of host {host} is not that of its rows")));
         }

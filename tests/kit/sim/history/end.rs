@@ -1,19 +1,22 @@
 //! The checks that follow the faults. The cluster must recover within a bound (P7). Its final state must then match a
 //! model that is computed from the entries alone, by the merge rules of `docs/design/data-model.md`.
 
+use gaggle_protocol::model::posts::post::Change;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{Digest, EntryId, PostText, ProcessId, RequestId, UserId, VersionVector};
 use gaggle_base::time::Hlc;
-use gaggle_engine::service::entry::{Entry, Timestamp};
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::{Post, PostId};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::revision::Revision;
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
-use gaggle_engine::service::trim::Trim;
+use gaggle_engine::replica::trim::Trim;
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_engine::wire::heartbeat::Duty;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Revision;
+use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::users::account::Register;
+use gaggle_protocol::order::Timestamp;
 
 use super::{Guarantee, History, Verdict, Violation, never};
 
@@ -46,7 +49,7 @@ impl Model {
     fn of(entries: &[Entry]) -> Self {
         let mut model = Self::default();
         // For each toggle and each text, the change with the latest timestamp wins.
-        let mut toggles: BTreeMap<(UserId, Setting, &Subject), Changes<'_, bool>> = BTreeMap::new();
+        let mut toggles: BTreeMap<(UserId, Collection, &RecordKey), Changes<'_, bool>> = BTreeMap::new();
         let mut edits: BTreeMap<(UserId, RequestId), Changes<'_, &PostText>> = BTreeMap::new();
         let mut registered: BTreeMap<UserId, (Timestamp, String)> = BTreeMap::new();
         let mut trim = Hlc::ZERO;
@@ -60,13 +63,15 @@ impl Model {
                     let first = model.posts.entry(key).or_insert_with(|| (timestamp, text.clone()));
                     first.0 = first.0.min(timestamp);
                 }
-                Payload::Set(Set { setting, subject, value }) => {
+                Payload::Record(Record { collection: setting, key: subject, value }) => {
                     add(toggles.entry((user, *setting, subject)).or_default(), entry, *value == Value::On);
                 }
-                Payload::Revision(Revision { post, text: Some(text), .. }) => {
+                Payload::Revision(Revision { post, change: Change { text: Some(text), .. } }) => {
                     add(edits.entry((post.author, post.request.clone())).or_default(), entry, text);
                 }
-                Payload::Revision(Revision { post, text: None, .. }) => drop(deleted.insert(post.clone())),
+                Payload::Revision(Revision { post, change: Change { text: None, .. } }) => {
+                    drop(deleted.insert(post.clone()))
+                }
                 Payload::Trim(Trim { before }) => trim = trim.max(*before),
                 Payload::Register(Register { name, .. }) => {
                     let first = registered.entry(user).or_insert((timestamp, name.folded()));
@@ -96,8 +101,10 @@ impl Model {
                 continue;
             };
             match (setting, subject) {
-                (Setting::Join, Subject::Person(followee)) => drop(model.joined.insert((user, *followee), timestamp)),
-                (Setting::Like, Subject::Post(post)) => *model.likes.entry(post.clone()).or_default() += 1,
+                (Collection::Follow, RecordKey::Account(followee)) => {
+                    drop(model.joined.insert((user, *followee), timestamp))
+                }
+                (Collection::Like, RecordKey::Post(post)) => *model.likes.entry(post.clone()).or_default() += 1,
                 (_, _) => {}
             }
         }

@@ -5,13 +5,13 @@
 use std::collections::BTreeSet;
 
 use gaggle_base::id::{RequestId, SessionToken, VersionVector};
-use gaggle_engine::service::query::{FeedItem, ShownPost};
+use gaggle_protocol::model::requests::response::{PostView, StreamEvent};
 
 use super::{Guarantee, History, Session, StreamFacts, UserOp, Verdict, entry_of, never};
 
 impl History {
     /// Records that a stream starts at the cursor of a timeline that contained `posts`.
-    pub(crate) fn on_feed_begun(&mut self, person: usize, posts: &[ShownPost], cursor: &VersionVector) {
+    pub(crate) fn on_feed_begun(&mut self, person: usize, posts: &[PostView], cursor: &VersionVector) {
         let before = posts.iter().map(|post| post.id.clone()).collect();
         self.people[person].feed =
             Some(StreamFacts { cursor: cursor.clone(), before, delivered: BTreeSet::new(), had_lagging_host: false });
@@ -30,7 +30,7 @@ impl History {
         &mut self,
         person: usize,
         doing: Option<&UserOp>,
-        items: Vec<FeedItem>,
+        items: Vec<StreamEvent>,
         cursor: &VersionVector,
         token: &SessionToken,
     ) -> Verdict {
@@ -38,15 +38,15 @@ impl History {
         let mut edited = Vec::new();
         for item in items {
             match item {
-                FeedItem::Post(post) => posts.push(post),
-                FeedItem::Deleted { post, .. } => {
+                StreamEvent::Post(post) => posts.push(post),
+                StreamEvent::Deleted { post, .. } => {
                     let unasked = !self.deleted.contains(&post.request);
                     never(unasked, Guarantee::Rules, || {
                         format!("person{person}'s stream delivers a delete of {post:?}")
                     })?;
                 }
-                FeedItem::Edited(post) => edited.push(post),
-                FeedItem::Gone { .. } | FeedItem::Notification { .. } => {}
+                StreamEvent::Edited(post) => edited.push(post),
+                StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => {}
             }
         }
         let posts = &posts[..];
@@ -84,7 +84,7 @@ impl History {
     }
 
     /// P4: if a reply's parent belongs in the user's timeline, the user must have received it first.
-    fn check_parent(&self, person: usize, doing: Option<&UserOp>, post: &ShownPost) -> Verdict {
+    fn check_parent(&self, person: usize, doing: Option<&UserOp>, post: &PostView) -> Verdict {
         let Some(state) = &self.people[person].feed else { return Ok(()) };
         // A pending unfollow may already hide the parent.
         let left = |parent: &RequestId| match doing {

@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, RequestId, Seq, VersionVector};
 use gaggle_base::topology::AckLevel;
 use gaggle_client::v2;
-use gaggle_engine::service::commit::StoreState;
-use gaggle_engine::service::digests_are_comparable;
-use gaggle_engine::service::entry::Entry;
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::trim::Trim;
+use gaggle_engine::replica::digest::digests_are_comparable;
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::replica::trim::Trim;
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_engine::wire::client::{Response, ServerFrame};
+use gaggle_protocol::model::payload::Payload;
 
 use super::privacy::AnyEntry;
 use super::{Guarantee, History, Session, Verdict, never};

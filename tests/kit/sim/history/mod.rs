@@ -30,8 +30,9 @@ use std::fmt;
 
 use gaggle_base::id::{EntryId, PublicKey, RequestId, SessionToken, VersionVector};
 use gaggle_base::time::Hlc;
-use gaggle_engine::service::entry::{Entry, Timestamp};
-use gaggle_engine::service::query::{Answer, ShownPost};
+use gaggle_engine::social::tables::schema::Entry;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
+use gaggle_protocol::order::Timestamp;
 
 pub(crate) use hosts::{Facts, Losses, SnapshotRows};
 pub(crate) use pages::{PAGE_POSTS, Walk};
@@ -95,8 +96,8 @@ enum Extent {
 }
 
 impl Extent {
-    fn of(answer: &Answer) -> Self {
-        if matches!(answer, Answer::Posts { more: true, .. }) { Self::Part } else { Self::All }
+    fn of(answer: &QueryResponse) -> Self {
+        if matches!(answer, QueryResponse::Posts { more: true, .. }) { Self::Part } else { Self::All }
     }
 }
 
@@ -269,8 +270,6 @@ pub(crate) struct History {
     pub(crate) trim: Hlc,
     /// Since when the cluster has been healthy, if it is: no fault remains, and all hosts have caught up.
     pub(crate) sound_since: Option<u64>,
-    /// The version in which the cluster began.
-    pub(crate) first_version: u16,
     /// The user who is expected to exceed the quota.
     pub(crate) spammer: Option<usize>,
 }
@@ -341,14 +340,14 @@ impl History {
     }
 
     /// Whether a user's token covers any entry that carries this post.
-    fn token_knows(&self, person: usize, post: &ShownPost) -> bool {
+    fn token_knows(&self, person: usize, post: &PostView) -> bool {
         let vector = &self.people[person].token.vector;
         let facts = self.posts.get(&post.id);
         facts.is_some_and(|facts| facts.entries.keys().any(|entry| vector.holds(*entry)))
     }
 
     /// Checks that each post's text, author and timestamp match what was written.
-    fn check_posts(&self, person: usize, posts: &[ShownPost]) -> Verdict {
+    fn check_posts(&self, person: usize, posts: &[PostView]) -> Verdict {
         for post in posts {
             let facts = self.posts.get(&post.id);
             let fine = facts.is_some_and(|facts| {
@@ -368,6 +367,6 @@ pub(crate) fn parent_of(text: &str) -> Option<RequestId> {
 }
 
 /// The entry that a shown post was read from.
-fn entry_of(post: &ShownPost) -> EntryId {
+fn entry_of(post: &PostView) -> EntryId {
     EntryId { origin: post.timestamp.origin, seq: post.seq }
 }

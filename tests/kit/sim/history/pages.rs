@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use gaggle_base::id::{RequestId, VersionVector};
-use gaggle_engine::service::query::ShownPost;
+use gaggle_protocol::model::requests::response::PostView;
 
 use super::{CallFacts, Extent, Guarantee, History, PostFacts, Verdict, never};
 
@@ -32,7 +32,7 @@ impl History {
         person: usize,
         asked: &CallFacts,
         of: usize,
-        posts: &[ShownPost],
+        posts: &[PostView],
         cursor: &VersionVector,
         extent: Extent,
     ) -> Verdict {
@@ -69,7 +69,7 @@ impl History {
 
     /// Moves the cursor past the page, or past one of its posts, so that both kinds of cursor are tested. In the second
     /// case, the next page repeats the rest of this one.
-    fn advance_walk(&mut self, person: usize, posts: &[ShownPost], cursor: &VersionVector) {
+    fn advance_walk(&mut self, person: usize, posts: &[PostView], cursor: &VersionVector) {
         let Some(walk) = &mut self.people[person].walk else { return };
         let line = walk.read.len() % (posts.len() + 1);
         let (cursor, taken) = match posts.get(line) {

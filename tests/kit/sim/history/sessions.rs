@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{EntryId, RequestId, Seq, VersionVector};
-use gaggle_engine::service::query::{Answer, ShownPost};
 use gaggle_engine::wire::client::Written;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 use super::{
     CallFacts, Extent, Guarantee, History, Memory, Session, UserOp, Verdict, Violation, entry_of, never, parent_of,
@@ -167,15 +167,6 @@ impl History {
             (UserOp::Leave(whom), ErrorCode::NotJoined) => !me.joined.contains_key(whom) || !me.edges_certain,
             (UserOp::Post { .. }, ErrorCode::OverBudget) => self.spammer == Some(person),
             // The cluster is not upgraded yet.
-            (
-                UserOp::Join(_)
-                | UserOp::Leave(_)
-                | UserOp::Like(_)
-                | UserOp::Unlike(_)
-                | UserOp::Edit { .. }
-                | UserOp::Delete(_),
-                ErrorCode::NeedsUpgrade,
-            ) => self.first_version == 0,
             // The other user may not have registered yet.
             (UserOp::Join(whom) | UserOp::Leave(whom), ErrorCode::UnknownUser) => !me.joined.contains_key(whom),
             _ => false,
@@ -187,15 +178,15 @@ impl History {
     }
 
     /// Checks the result of a query.
-    pub(crate) fn on_answer(&mut self, person: usize, asked: &CallFacts, answer: &Answer) -> Verdict {
+    pub(crate) fn on_answer(&mut self, person: usize, asked: &CallFacts, answer: &QueryResponse) -> Verdict {
         match (&asked.want, answer) {
-            (UserOp::Timeline, Answer::Posts { posts, cursor, .. }) => {
+            (UserOp::Timeline, QueryResponse::Posts { posts, cursor, .. }) => {
                 self.on_timeline(person, asked, posts, cursor, Extent::of(answer))
             }
-            (UserOp::Page { of, .. }, Answer::Posts { posts, cursor, .. }) => {
+            (UserOp::Page { of, .. }, QueryResponse::Posts { posts, cursor, .. }) => {
                 self.on_page(person, asked, *of, posts, cursor, Extent::of(answer))
             }
-            (UserOp::Users, Answer::Names { names, .. }) => {
+            (UserOp::Users, QueryResponse::Names { names, .. }) => {
                 let listed = names.iter().any(|name| self.goes_by(name, person));
                 never(!listed && asked.reduced.is_none(), READ_YOUR_WRITES, || {
                     format!("person{person} is not in the list of users: {names:?}")
@@ -209,7 +200,7 @@ impl History {
         &mut self,
         person: usize,
         asked: &CallFacts,
-        posts: &[ShownPost],
+        posts: &[PostView],
         cursor: &VersionVector,
         extent: Extent,
     ) -> Verdict {
@@ -241,7 +232,7 @@ impl History {
     pub(super) fn check_list<'a>(
         &self,
         person: usize,
-        posts: &'a [ShownPost],
+        posts: &'a [PostView],
     ) -> Result<BTreeSet<&'a RequestId>, Violation> {
         self.check_posts(person, posts)?;
         let ids: BTreeSet<&RequestId> = posts.iter().map(|post| &post.id).collect();
@@ -283,7 +274,7 @@ impl History {
     }
 
     /// Records that the user has seen these posts.
-    pub(super) fn remember<'a>(&mut self, person: usize, posts: impl Iterator<Item = &'a ShownPost>) {
+    pub(super) fn remember<'a>(&mut self, person: usize, posts: impl Iterator<Item = &'a PostView>) {
         let me = &mut self.people[person];
         for post in posts {
             let Some(facts) = self.posts.get(&post.id) else { continue };
@@ -301,7 +292,7 @@ impl History {
     }
 
     /// Whether `post` replies to a post that belongs in the user's timeline but is not `shown`.
-    pub(super) fn parent_lost(&self, person: usize, post: &ShownPost, shown: impl Fn(&RequestId) -> bool) -> bool {
+    pub(super) fn parent_lost(&self, person: usize, post: &PostView, shown: impl Fn(&RequestId) -> bool) -> bool {
         let me = &self.people[person];
         let facts = self.posts.get(&post.id).filter(|facts| !facts.orphaned);
         let Some(parent) = facts.and_then(|facts| facts.parent.as_ref()) else { return false };

@@ -3,9 +3,6 @@
 use gaggle_client::v2::{Collection, Operation, Value};
 use gaggle_engine::wire::client::{Command, RequestBody};
 
-/// The wire version that adds commands.
-pub(super) const COMMANDS_SINCE: u16 = 9;
-
 /// A write as a command.
 #[derive(Debug, Clone)]
 pub(super) struct Compound {
@@ -15,8 +12,8 @@ pub(super) struct Compound {
 }
 
 /// Turns most posts into a command that returns the post, one with a second step, or one whose last step is rejected.
-pub(super) fn compound(write: Option<&RequestBody>, unique: u64) -> Option<Compound> {
-    let RequestBody::Execute { id, op: op @ Operation::Post(post), ack } = write? else { return None };
+pub(super) fn compound(write: &RequestBody, unique: u64) -> Option<Compound> {
+    let RequestBody::Execute { id, op: op @ Operation::Post(post), ack } = write else { return None };
     let value = Value::Text(unique.to_string().parse().unwrap());
     let set = |collection| Operation::set_own(collection, value.clone());
     let (command, last) = match unique % 11 {

@@ -10,11 +10,6 @@ use gaggle_client::v2::{
     Value, Visibility,
 };
 use gaggle_engine::mesh::io::Input;
-use gaggle_engine::service::admission::WriteOp;
-use gaggle_engine::service::post::Post;
-use gaggle_engine::service::query::{self as v1, LiveList, PostList, Question};
-use gaggle_engine::service::revision::Revision;
-use gaggle_engine::service::set::{self, Setting};
 use gaggle_engine::wire::client::RequestBody;
 
 use gaggle_client::v2::WebVisibility;
@@ -30,8 +25,6 @@ const POSTS_MAX: usize = 150;
 const EDITS_MAX: usize = 4;
 /// The most streams that one member has open.
 const STREAMS_MAX: usize = 3;
-/// How many of 1,000 requests use version 1, among those that it can express.
-const OLD_CLIENTS: u64 = 250;
 /// The length of a page.
 const PAGE: u32 = 12;
 
@@ -54,10 +47,12 @@ impl World {
             return;
         }
         let action = member.action.insert(draw.action());
-        member.compound = super::commands::compound(action.v2.as_ref(), unique);
-        if let Some(RequestBody::Write { op: WriteOp::Revision(Revision { post, text: None, .. }), .. }) = &action.v1 {
+        member.compound = super::commands::compound(&action.body, unique);
+        if let Some(Operation::Revision(revision)) = action.body.operation()
+            && revision.change.is_delete()
+        {
             // The streams of the other users get the deletes of public posts too.
-            self.history.deleted.insert(post.request.clone());
+            self.history.deleted.insert(revision.post.request.clone());
         }
         if member.streams.len() < STREAMS_MAX || draw.dice.chance(50) {
             // It starts at the beginning: an old cursor must give no access that has ended since.
@@ -94,10 +89,7 @@ impl Draw<'_> {
             20..40 => Some(self.relation()),
             40..50 => self.change(),
             72..82 => self.narrow(),
-            50..60 => {
-                let action = all_posts_of(self.other_name.clone());
-                Some(if self.dice.chance(OLD_CLIENTS) { Action { v2: None, ..action } } else { action })
-            }
+            50..60 => Some(all_posts_of(self.other_name.clone())),
             60..72 => self.lookup(),
             _ => None,
         };
@@ -105,31 +97,15 @@ impl Draw<'_> {
     }
 
     fn write(&self, op: Operation) -> Action {
-        Action { v2: Some(RequestBody::Execute { id: self.id.clone(), op, ack: self.ack }), v1: None, edge: None }
-    }
-
-    /// A write that both protocols can express.
-    fn write_either(&mut self, op: WriteOp) -> Action {
-        let v2 = self.write(op.clone().into()).v2.filter(|_| !self.dice.chance(OLD_CLIENTS));
-        Action { v2, v1: Some(RequestBody::Write { id: self.id.clone(), op, ack: self.ack }), edge: None }
+        Action { body: RequestBody::Execute { id: self.id.clone(), op, ack: self.ack }, edge: None }
     }
 
     fn query(query: Query) -> Action {
-        Action { v2: Some(RequestBody::Query(query)), v1: None, edge: None }
-    }
-
-    /// A read that both protocols can express.
-    fn query_either(&mut self, query: Question) -> Action {
-        let v2 = Self::query(query.clone().into()).v2.filter(|_| !self.dice.chance(OLD_CLIENTS));
-        Action { v2, v1: Some(RequestBody::Ask(query)), edge: None }
+        Action { body: RequestBody::Query(query), edge: None }
     }
 
     fn page(of: Timeline) -> Action {
         Self::query(Query::Posts(PostsQuery::newest(of, PAGE)))
-    }
-
-    fn page_either(&mut self, of: PostList, since: Option<VersionVector>) -> Action {
-        self.query_either(Question::Timeline { of, limit: PAGE, since, before: None, after: None })
     }
 
     /// A post of any member, rarely one that is deleted or was never committed.
@@ -183,30 +159,26 @@ impl Draw<'_> {
         post.members_only = asks_for_members.then_some(true);
         intent.texts.push(text);
         self.history.on_post(PostId { author: self.user, request: self.id.clone() }, intent);
-        Some(if post.visibility == Some(Visibility::Public) && !post.text.is_long() && !asks_for_members {
-            self.write_either(WriteOp::Post(Post { text: post.text, reply_to: parent, presentation: None }))
-        } else {
-            self.write(Operation::Post(post))
-        })
+        Some(self.write(Operation::Post(post)))
     }
 
     /// Edits or deletes an own post, or likes, boosts or pins any post, or undoes that.
     fn change(&mut self) -> Option<Action> {
         let id = self.any_post()?;
         let intent = &self.history.posts[&id].intent;
-        let value = if self.dice.chance(800) { set::Value::On } else { set::Value::Off };
+        let value = if self.dice.chance(800) { Value::On } else { Value::Off };
         let op = match (id.author == self.user, self.dice.between(0, 10)) {
             (true, 0..3) if intent.texts.len() <= EDITS_MAX => {
                 let text = self.text(intent.visibility);
                 self.history.on_edit(&id, text.clone());
-                WriteOp::edit(id, text.parse().unwrap())
+                Operation::edit(id, text.parse().unwrap())
             }
-            (true, 0..6) => WriteOp::delete(id),
-            (true, 6) if intent.visibility != Visibility::Direct => WriteOp::set_post(Setting::Pin, id, value),
-            (true, _) | (false, 0..3) => WriteOp::set_post(Setting::Boost, id, value),
-            (false, _) => WriteOp::set_post(Setting::Like, id, value),
+            (true, 0..6) => Operation::delete(id),
+            (true, 6) if intent.visibility != Visibility::Direct => Operation::set_post(Collection::Pin, id, value),
+            (true, _) | (false, 0..3) => Operation::set_post(Collection::Boost, id, value),
+            (false, _) => Operation::set_post(Collection::Like, id, value),
         };
-        Some(self.write_either(op))
+        Some(self.write(op))
     }
 
     /// Hides own posts from visitors, marks a post for a followers-only boost, or boosts a post that has that mark.
@@ -237,25 +209,23 @@ impl Draw<'_> {
         let incoming = self.history.graph.latest(other, me);
         let as_author = |change| Edge { author: me, reader: Some(other), change };
         let as_reader = |change| Edge { author: other, reader: Some(me), change };
-        let block = |value| WriteOp::set_person(Setting::Block, name.clone(), value);
+        let block = |value| Operation::set_account(Collection::Block, name.clone(), value);
         let (action, edge) = match (self.dice.between(0, 100), incoming.follow) {
             (0..35, Follow::Requested) => (self.write(Operation::approve_follower(name)), as_author(Change::Approve)),
             (35..45, Follow::Requested | Follow::InEffect) => {
                 (self.write(Operation::RemoveFollower(name)), as_author(Change::Unfollow))
             }
-            (45..80, _) if incoming.is_blocked => {
-                (self.write_either(block(set::Value::Off)), as_author(Change::Unblock))
-            }
-            (45..55, _) => (self.write_either(block(set::Value::On)), as_author(Change::Block)),
+            (45..80, _) if incoming.is_blocked => (self.write(block(Value::Off)), as_author(Change::Unblock)),
+            (45..55, _) => (self.write(block(Value::On)), as_author(Change::Block)),
             (80.., _) => {
                 let (value, change) =
                     if incoming.is_locked { (Value::Off, Change::Unlock) } else { (Value::On, Change::Lock) };
                 (self.write(Operation::set_own(Collection::Locked, value)), Edge { author: me, reader: None, change })
             }
             (_, _) if outgoing.follow != Follow::None && self.dice.chance(400) => {
-                (self.write_either(WriteOp::leave(name)), as_reader(Change::Unfollow))
+                (self.write(Operation::unfollow(name)), as_reader(Change::Unfollow))
             }
-            (_, _) => (self.write_either(WriteOp::join(name)), as_reader(Change::Follow)),
+            (_, _) => (self.write(Operation::follow(name)), as_reader(Change::Follow)),
         };
         Action { edge: Some(edge), ..action }
     }
@@ -265,12 +235,9 @@ impl Draw<'_> {
         let id = self.any_post()?;
         Some(match self.dice.between(0, 6) {
             0..2 => Self::page(Timeline::One(id)),
-            2..4 => self.page_either(PostList::Thread(id), None),
-            4 => self.page_either(PostList::Versions(id), None),
-            _ => {
-                let people = v1::Related::ToPost(id, Setting::Like);
-                self.query_either(Question::Related { people, before: None, limit: PAGE })
-            }
+            2..4 => Self::page(Timeline::Thread(id)),
+            4 => Self::page(Timeline::Versions(id)),
+            _ => Self::query(Query::related(Related::ToPost(id, Collection::Like), PAGE)),
         })
     }
 
@@ -284,26 +251,27 @@ impl Draw<'_> {
             5 | 6 => return self.conversation(),
             7 => return Self::query(Query::related(Related::FollowRequests, PAGE)),
             8 | 9 => {
-                return self.query_either(Question::Notifications {
-                    read: ReadOnes::Included,
-                    before: None,
-                    limit: PAGE,
-                });
+                return Self::query(Query::Notifications { read: ReadOnes::Included, before: None, limit: PAGE });
             }
-            10 | 11 => return self.query_either(Question::Profile(Some(name))),
-            12 => return self.query_either(Question::Profiles(vec![name, self.name.clone()])),
-            13 => return self.query_either(Question::Totals),
-            14 => return self.query_either(Question::Hashtags("s".to_owned())),
-            15 => return self.page_either(PostList::By(name), Some(VersionVector::new())),
-            16 => PostList::Home,
-            17 => PostList::Profile(name),
-            18 => PostList::PinnedBy(name),
-            19 => PostList::Everybody,
-            20 => PostList::Hashtag(SECRET_TAG.to_owned()),
-            21 => PostList::Marked(Setting::Like),
-            _ => PostList::Search("note".to_owned()),
+            10 | 11 => return Self::query(Query::Profile(Some(name))),
+            12 => return Self::query(Query::Profiles(vec![name, self.name.clone()])),
+            13 => return Self::query(Query::Totals),
+            14 => return Self::query(Query::Hashtags("s".to_owned())),
+            15 => {
+                return Self::query(Query::Posts(PostsQuery {
+                    since: Some(VersionVector::new()),
+                    ..PostsQuery::newest(Timeline::By(name), PAGE)
+                }));
+            }
+            16 => Timeline::Home,
+            17 => Timeline::Profile(name),
+            18 => Timeline::PinnedBy(name),
+            19 => Timeline::Public,
+            20 => Timeline::Hashtag(SECRET_TAG.to_owned()),
+            21 => Timeline::Marked(Collection::Like),
+            _ => Timeline::Search("note".to_owned()),
         };
-        self.page_either(list, None)
+        Self::page(list)
     }
 
     /// A read of the conversation between the other member and any member, who need not be this one.
@@ -318,16 +286,14 @@ impl Draw<'_> {
     }
 
     fn stream(&mut self) -> Stream {
-        let v1 = match self.dice.between(0, 12) {
-            0..3 => Some(LiveList::Home),
-            3..5 => Some(LiveList::Notifications),
-            5..8 => Some(LiveList::By(self.other_name.clone())),
-            8 => Some(LiveList::Everybody),
-            9 => Some(LiveList::Hashtag(SECRET_TAG.to_owned())),
-            _ => None,
+        let kind = match self.dice.between(0, 12) {
+            0..3 => StreamKind::Home,
+            3..5 => StreamKind::Notifications,
+            5..8 => StreamKind::By(self.other_name.clone()),
+            8 => StreamKind::Public,
+            9 => StreamKind::Hashtag(SECRET_TAG.to_owned()),
+            _ => StreamKind::Direct,
         };
-        let is_old = v1.is_some() && self.dice.chance(OLD_CLIENTS);
-        let v2 = (!is_old).then(|| v1.clone().map_or(StreamKind::Direct, Into::into));
-        Stream { v2, v1, cursor: VersionVector::new(), open: None }
+        Stream { kind, cursor: VersionVector::new(), open: None }
     }
 }

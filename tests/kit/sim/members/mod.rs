@@ -7,30 +7,24 @@
 mod commands;
 mod draw;
 
-use std::borrow::Cow;
 use std::rc::Rc;
 
 use gaggle_base::error::{Advice, ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId, UserId, VersionVector};
-use gaggle_client::v2::{PostId, PostsQuery, Query, Scope, StreamEvent, StreamKind, Timeline};
+use gaggle_client::v2::{PostId, PostsQuery, Query, StreamKind, Timeline};
 use gaggle_engine::mesh::io::{Input, Output};
-use gaggle_engine::service::query::{LiveList, PostList, Question};
 use gaggle_engine::wire::client::{FeedFrame, RequestBody, Response, ServerFrame, Written};
 
 use super::history::privacy::{Edge, HostState, Reader};
 use super::history::{CallFacts, Guarantee, Violation};
 use super::people::User;
-use super::shape::AUDIENCES_SINCE;
 use super::world::World;
 use super::{LOOK_EVERY, WHOLE_WITHIN};
 
-/// One request of a member, in each protocol that it is sent in.
+/// One request of a member.
 #[derive(Debug, Clone)]
 pub(crate) struct Action {
-    /// The request for a process that supports version 2, or `None` to act as an old client.
-    v2: Option<RequestBody>,
-    /// `None` if version 1 cannot express it.
-    v1: Option<RequestBody>,
+    body: RequestBody,
     /// The change of a follow, a lock or a block that it asks for.
     edge: Option<Edge>,
 }
@@ -38,9 +32,7 @@ pub(crate) struct Action {
 /// A member's stream, across connections.
 #[derive(Debug)]
 struct Stream {
-    /// The version 2 subscription, or `None` to act as an old client.
-    v2: Option<StreamKind>,
-    v1: Option<LiveList>,
+    kind: StreamKind,
     cursor: VersionVector,
     open: Option<FeedId>,
 }
@@ -50,7 +42,7 @@ struct Stream {
 pub(crate) struct Member {
     /// The call under way.
     action: Option<Action>,
-    /// The same call for a process that knows commands.
+    /// The same call as a command, if it is sent as one.
     compound: Option<commands::Compound>,
     streams: Vec<Stream>,
     /// The authors whose posts it has yet to read at the end of the run.
@@ -74,9 +66,7 @@ pub(crate) enum ReadFor {
 /// The query for all posts of an author.
 fn all_posts_of(name: String) -> Action {
     let limit = gaggle_base::limits::ANSWER_POSTS_MAX;
-    let v1 = Question::Timeline { of: PostList::By(name.clone()), limit, since: None, before: None, after: None };
-    let v2 = Query::Posts(PostsQuery::newest(Timeline::By(name), limit));
-    Action { v2: Some(RequestBody::Query(v2)), v1: Some(RequestBody::Ask(v1)), edge: None }
+    Action { body: RequestBody::Query(Query::Posts(PostsQuery::newest(Timeline::By(name), limit))), edge: None }
 }
 
 impl World {
@@ -84,34 +74,10 @@ impl World {
         UserId::of(&self.history.people[person].key)
     }
 
-    /// Whether the process that a user is connected to knows the version 2 protocol.
-    fn speaks_v2(&self, person: usize) -> bool {
-        self.speaks(person, AUDIENCES_SINCE)
-    }
-
-    fn speaks(&self, person: usize, version: u16) -> bool {
-        let conn = self.people[person].conn.and_then(|conn| self.conns.get(&conn));
-        conn.is_some_and(|conn| self.procs[conn.proc].versions.knows(version))
-    }
-
-    /// The body of a member's call for its connection. If the process is too old for it, the member reads instead.
-    pub(crate) fn member_body(&mut self, person: usize) -> RequestBody {
-        let speaks_v2 = self.speaks_v2(person);
-        let name = self.history.people[person].name.clone();
-        let knows_commands = self.speaks(person, commands::COMMANDS_SINCE);
-        let member = self.people[person].member.as_mut().unwrap();
-        member.compound.take_if(|_| !knows_commands);
-        if let Some(compound) = &member.compound {
-            return compound.body.clone();
-        }
-        let action = member.action.as_mut().unwrap();
-        if !speaks_v2 {
-            if action.v1.is_none() {
-                *action = all_posts_of(name);
-            }
-            action.v2 = None;
-        }
-        action.v2.clone().or_else(|| action.v1.clone()).unwrap()
+    /// The body of a member's call.
+    pub(crate) fn member_body(&self, person: usize) -> RequestBody {
+        let member = self.people[person].member.as_ref().unwrap();
+        member.compound.as_ref().map_or(&member.action.as_ref().unwrap().body, |compound| &compound.body).clone()
     }
 
     /// A member's call has its final result. What a read contains was checked when it was sent.
@@ -123,8 +89,6 @@ impl World {
             matches!(error.code, AlreadyJoined | NotJoined | UnknownUser | UnknownPost | Blocked | NeedsUpgrade)
                 // Members try to boost restricted posts.
                 || (error.code == BadRequest && error.message.contains("boost"))
-                // A long post needs version 16, and a client that reads all of it.
-                || (error.code == BadRequest && ["5,000 bytes", "start of a long post"].iter().any(|why| error.message.contains(why)))
                 || (error.code == ErrorCode::NotRegistered && asked.reduced.is_some())
         };
         let verdict = match result {
@@ -148,19 +112,17 @@ impl World {
     /// Opens those of a member's streams that are closed, each from its cursor.
     pub(crate) fn open_streams(&mut self, person: usize) {
         let Some(conn) = self.people[person].conn.filter(|_| self.people[person].home) else { return };
-        let speaks_v2 = self.speaks_v2(person);
         let count = self.people[person].member.as_ref().map(|me| me.streams.len());
         for index in 0..count.unwrap_or(0) {
             let client = ClientId(conn);
             let feed = FeedId(self.fresh_id());
             let token = self.history.people[person].token.clone();
             let stream = &mut self.people[person].member.as_mut().unwrap().streams[index];
+            if stream.open.is_some() {
+                continue;
+            }
             let since = stream.cursor.clone();
-            let input = match (stream.open, stream.v2.clone().filter(|_| speaks_v2), stream.v1.clone()) {
-                (None, Some(kind), _) => Input::StreamOpened { client, feed, key: None, kind, token, since },
-                (None, None, Some(list)) => Input::FeedOpened { client, feed, list: list.into(), token, since },
-                (Some(_), _, _) | (None, None, None) => continue,
-            };
+            let input = Input::StreamOpened { client, feed, key: None, kind: stream.kind.clone(), token, since };
             stream.open = Some(feed);
             self.feeds.insert(feed, (conn, person));
             self.send_on_conn(conn, |_| input);
@@ -172,7 +134,8 @@ impl World {
         let mut streams = self.people[person].member.iter_mut().flat_map(|member| &mut member.streams);
         let Some(stream) = streams.find(|stream| stream.open == Some(feed)) else { return };
         match frame {
-            FeedFrame::Items { cursor, token, .. } | FeedFrame::Events { cursor, token, .. } => {
+            FeedFrame::Retired(never) => match never {},
+            FeedFrame::Events { cursor, token, .. } => {
                 stream.cursor = cursor;
                 self.history.people[person].token.merge(&token);
             }
@@ -190,14 +153,8 @@ impl World {
         }
         #[expect(clippy::wildcard_enum_match_arm, reason = "no other output reads for a user")]
         let (high_watermark, reads) = match read {
-            Output::Query { client, number, high_watermark, .. } => {
-                (high_watermark, vec![ReadFor::Query(*client, *number)])
-            }
             Output::Evaluate { client, number, request, .. } => {
                 (&request.high_watermark, vec![ReadFor::Query(*client, *number)])
-            }
-            Output::ReadFeeds { high_watermark, feeds, .. } => {
-                (high_watermark, feeds.iter().map(|stream| ReadFor::Stream(stream.feed)).collect())
             }
             Output::ReadStreams { high_watermark, streams, .. } => {
                 (high_watermark, streams.iter().map(|stream| ReadFor::Stream(stream.feed)).collect())
@@ -216,7 +173,7 @@ impl World {
         request.key = UserId::NOBODY;
         let result = request.evaluate(&self.seen_rows(host));
 
-        let visitor = Reader { user: UserId::NOBODY, scope: Scope::All };
+        let visitor = Reader { user: UserId::NOBODY };
         let verdict = self.history.privacy.on_response(visitor, &holding, Some(&request.query), result.as_ref());
         self.judge(verdict);
     }
@@ -239,41 +196,31 @@ impl World {
         let me = &self.people[person];
         let is_awaited = me.call.as_ref().is_some_and(|call| call.number == *number);
         let action = me.member.as_ref().and_then(|member| member.action.as_ref()).filter(|_| is_awaited);
-        let (query, asked_scope) = match action {
-            Some(Action { v2: Some(RequestBody::Query(query)), .. }) => (Some(query.clone()), Scope::All),
-            Some(Action { v1: Some(RequestBody::Ask(query)), .. }) => (Some(query.clone().into()), Scope::Unrestricted),
-            Some(_) | None => (None, Scope::All),
-        };
-        let (result, scope) = match result {
+        let query = action.and_then(|action| action.body.query()).cloned();
+        let result = match result {
             _ if !self.has_members() => return,
-            Ok(Response::Answer(response)) => (Ok(Cow::Owned(response.clone().into())), Scope::Unrestricted),
-            Ok(Response::Queried(response)) => (Ok(Cow::Borrowed(response)), asked_scope),
-            Ok(Response::Performed(_, outcome)) if let Some(response) = &outcome.rendered => {
-                (Ok(Cow::Borrowed(response)), Scope::All)
-            }
-            Err(error) if holding.is_some() && error.code.advice() == Advice::Never => {
-                (Err(error.clone()), asked_scope)
-            }
+            Ok(Response::Queried(response)) => Ok(response),
+            Ok(Response::Performed(_, outcome)) if let Some(response) = &outcome.rendered => Ok(response),
+            Err(error) if holding.is_some() && error.code.advice() == Advice::Never => Err(error),
             Ok(_) | Err(_) => return,
         };
         let Some(holding) = holding else { return self.fail(format!("no read was made for {frame:?}")) };
-        let reader = Reader { user: self.user(person), scope };
-        let verdict = self.history.privacy.on_response(reader, &holding, query.as_ref(), result.as_deref());
+        let reader = Reader { user: self.user(person) };
+        let verdict = self.history.privacy.on_response(reader, &holding, query.as_ref(), result);
         self.judge(verdict);
     }
 
     /// Checks a frame that a node sends on any user's stream.
     pub(crate) fn check_events(&mut self, person: usize, feed: FeedId, frame: &FeedFrame) {
-        let (events, scope): (Cow<'_, [StreamEvent]>, _) = match frame {
-            _ if !self.has_members() => return,
-            FeedFrame::Items { items, .. } => (items.iter().cloned().map(Into::into).collect(), Scope::Unrestricted),
-            FeedFrame::Events { events, .. } => (events.into(), Scope::All),
-            FeedFrame::Ended(_) => return,
-        };
-        let reader = Reader { user: self.user(person), scope };
+        let FeedFrame::Events { events, .. } = frame else { return };
+        if !self.has_members() {
+            return;
+        }
+
+        let reader = Reader { user: self.user(person) };
         match self.holdings.remove(&ReadFor::Stream(feed)) {
             Some(holding) => {
-                let verdict = self.history.privacy.on_events(reader, &holding, &events);
+                let verdict = self.history.privacy.on_events(reader, &holding, events);
                 self.judge(verdict);
             }
             None if events.is_empty() => {}

@@ -1,17 +1,14 @@
 //! Creates and updates remote accounts.
 
 use super::steps::{Sender, remove_parts, update};
-use crate::replica::meta;
 use crate::social::context::bad_request;
 use crate::social::tables::remote;
-use gaggle_base::capability;
 use gaggle_base::error::Refusal;
 use gaggle_protocol::model::activity_id::{self, Purpose};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::ActorDraft;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
 use gaggle_protocol::model::remote::remote_id;
-use gaggle_protocol::model::requests::credentials::derived_id;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::planner::plan::{Condition, Plan};
 
@@ -22,10 +19,7 @@ pub(super) fn store(sender: Sender<'_>, plan: &mut Plan, draft: &ActorDraft) -> 
     let Some(name) = actor.registered_name().filter(|_| remote_id(&actor.uri) == user) else {
         return Err(bad_request("a remote account needs its own URI and a handle"));
     };
-    // Earlier processes leave no hold on an account that their users name.
-    let may_expire = meta::version(view.rows) >= capability::ERASURE;
-    let id = if may_expire { activity_id::registration() } else { derived_id("register", key_of(&actor.uri)) };
-    plan.push_as(id, Operation::register(name), Condition::Always);
+    plan.push_as(activity_id::registration(), Operation::register(name), Condition::Always);
     // A follow of a remote account is a request until its server accepts it.
     plan.push_as(
         Purpose::Activity.id(key_of("lock")),

@@ -21,7 +21,7 @@ use crate::social::federation::arrivals::{Arrivals, Form};
 use crate::social::moderation;
 use crate::social::tables::{names, records};
 use crate::social::viewer::consent::quote_with_stamp;
-use gaggle_base::error::{ErrorCode, Reason, Refusal};
+use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
 use gaggle_protocol::model::activity_id::Purpose;
@@ -46,7 +46,6 @@ pub(crate) fn plan(sender: Sender<'_>, id: &RequestId, received: &Received) -> R
             Some(quote) => consent::revoke(sender, &mut plan, &quote),
             None => posts::delete(sender, &mut plan, key_of(uri)),
         },
-        Received::Missing(_) if !sender.has_recovery() => return Err(Reason::OldCluster.into()),
         Received::Missing(uri) => match quote_with_stamp(sender.view, sender.user, uri) {
             Some(quote) => consent::remove_stamp(sender, &mut plan, &quote),
             None => posts::hide(sender, &mut plan, key_of(uri)),
@@ -126,7 +125,7 @@ fn prepare(sender: Sender<'_>, plan: &mut Plan, toggle: &Toggle) {
     let Sender { view, user, .. } = sender;
     let (collection, key) = record(toggle);
     match toggle {
-        Toggle::Follow(_) if sender.has_full_federation() && !view.is_on(user, collection, &key) => {
+        Toggle::Follow(_) if !view.is_on(user, collection, &key) => {
             let value = if moderation::is_silenced(view.rows, user) { Value::On } else { Value::Off };
             update(sender, plan, Collection::ScreenedFollow, key, value);
         }
@@ -157,7 +156,7 @@ fn turn_on(sender: Sender<'_>, plan: &mut Plan, uri: &str, toggle: &Toggle) -> R
     let arrivals = Arrivals::load(view.rows, user, key_of(uri));
     let known = arrivals.of(Purpose::Activity).len();
     let on_at = view.record(user, collection, &target).filter(|(_, last)| last.is_on()).map(|(at, _)| at.hlc);
-    let is_renewal = sender.has_recovery() && on_at.is_none() && arrivals.may_renew(uri, collection, now);
+    let is_renewal = on_at.is_none() && arrivals.may_renew(uri, collection, now);
     // Repeats of what is on leave space for those that follow an undo.
     let is_retry =
         (arrivals.is_retry(now) && !is_renewal) || (on_at.is_some() && known >= limits::ACTIVITY_REPEATS_MAX / 2);

@@ -13,7 +13,6 @@ use crate::social::federation::versions::Incoming;
 use crate::social::posts::polls;
 use crate::social::tables::{names, posts, remote};
 use crate::social::viewer::embeds;
-use gaggle_base::build;
 use gaggle_base::capability;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
@@ -101,12 +100,8 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
         let text = Some(draft.text.clone());
         let presentation = presentation.clone();
         let poll = Some(poll.unwrap_or_default());
-        let change = build!(Change { text, presentation, poll, federated, ..Change::default() });
-        plan.push_as(
-            incoming.edit_id(),
-            Operation::Revision(Revision::from_parts(id.clone(), change)),
-            Condition::Always,
-        );
+        let change = Change { text, presentation, poll, federated, ..Change::default() };
+        plan.push_as(incoming.edit_id(), Operation::Revision(Revision { post: id.clone(), change }), Condition::Always);
     };
     // The acknowledgement of a repeat waits for the replicas of the first attempt.
     plan.omitted.push(id.request.clone());
@@ -116,7 +111,7 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
         let poll = poll(draft, draft.backdated.unwrap_or(sender.now));
         let fetched = draft.backdated.map(|_| sender.now);
         let approver = draft.approver.as_ref().filter(|_| mentions.len() < limits::POST_RECIPIENTS_MAX);
-        let post = build!(NewPost {
+        let post = NewPost {
             created: draft.backdated.map(Hlc::at),
             reply_to: draft.parent.clone(),
             presentation: presentation.clone(),
@@ -132,7 +127,7 @@ fn store_version(sender: Sender<'_>, plan: &mut Plan, incoming: Incoming<'_>) {
             quote: draft.quote.clone(),
             federated: federated(RemotePost { update: None, ..draft.post.clone() }, fetched),
             ..NewPost::new(draft.text.clone())
-        });
+        };
         plan.push_as(id.request.clone(), Operation::Post(post), Condition::Always);
         // Another host may have just stored an earlier version. A merge keeps only the first post, but all edits.
         if draft.post.updated.is_some() || draft.post.update.is_some() {
@@ -198,7 +193,7 @@ fn mentions(sender: Sender<'_>, draft: &RemoteDraft) -> Vec<UserId> {
 fn poll(draft: &RemoteDraft, created: Wall) -> Option<Box<Poll>> {
     let (poll, end, _) = draft.poll.as_ref()?;
     let seconds = end.map(|end| u32::try_from(end.0.saturating_sub(created.0) / 1_000_000).unwrap_or(u32::MAX));
-    Some(Box::new(build!(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() })))
+    Some(Box::new(Poll { seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS), ..poll.clone() }))
 }
 
 pub(super) fn delete(sender: Sender<'_>, plan: &mut Plan, key: UserId) {

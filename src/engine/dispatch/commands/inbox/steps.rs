@@ -1,8 +1,6 @@
 //! What the plans of all activities share.
 
-use crate::replica::meta;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
@@ -18,16 +16,6 @@ pub(crate) struct Sender<'a> {
     pub(crate) now: Wall,
     /// Whether another host is unreachable.
     pub(crate) is_cut_off: bool,
-}
-
-impl Sender<'_> {
-    pub(super) fn has_recovery(&self) -> bool {
-        meta::version(self.view.rows) >= capability::INBOX_RECOVERY
-    }
-
-    pub(super) fn has_full_federation(&self) -> bool {
-        meta::version(self.view.rows) >= capability::FULL_FEDERATION
-    }
 }
 
 /// Writes one of the sender's records, unless it has that value.

@@ -7,14 +7,12 @@ use crate::service::testing::club::text;
 use crate::service::testing::federation::{DAY, Remote};
 use crate::service::testing::host::{Host, user};
 use crate::service::testing::staff::hosts;
-use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Received, Toggle};
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, key_of, operator_id};
 use gaggle_protocol::model::remote::RemoteMedia;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::text::Syntax;
 use gaggle_protocol::model::users::wave::Selection;
 use gaggle_protocol::reads::{Read, waves};
@@ -26,7 +24,7 @@ fn local(name: &str) -> Option<u8> {
 }
 
 fn read<T>(host: &Host, read: Read<T>) -> T {
-    (read.decode)(host.evaluate(operator_id(), Scope::All, read.query).unwrap()).unwrap()
+    (read.decode)(host.evaluate(operator_id(), read.query).unwrap()).unwrap()
 }
 
 /// The lines that a line with a count stands for.
@@ -63,10 +61,9 @@ fn perform(host: &mut Host, labels: &mut BTreeMap<String, PostId>, line: &str) {
             return host
                 .receive(remote, Received::Toggle(remote.url(&path), Toggle::Follow(user(local(name).unwrap()))));
         }
-        (Some(who), None) => host.publish(
-            who,
-            build!(NewPost { reply_to: parent, visibility: Some(visibility), ..NewPost::new(text(words)) }),
-        ),
+        (Some(who), None) => {
+            host.publish(who, NewPost { reply_to: parent, visibility: Some(visibility), ..NewPost::new(text(words)) })
+        }
         (None, None) => {
             let mut draft = remote.note(&path, words);
             let mut content = remote.content(&path, words);

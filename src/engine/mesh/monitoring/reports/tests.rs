@@ -39,7 +39,7 @@ fn a_host_reports_the_version_that_all_its_processes_support() {
         reports.report_own(at(at_ms).mono, Hlc(at_ms), Hlc::ZERO, HostHealth::default(), &members);
         reports.last(at(at_ms).mono, host("a")).unwrap().wire
     };
-    assert_eq!(own(&mut reports), VERSION_OLDEST, "W2 has said nothing yet, whether it is up or not");
+    assert_eq!(own(&mut reports), UNKNOWN, "W2 has said nothing yet, whether it is up or not");
     reports.on_hello(id("W2"), Versions::OURS);
     assert_eq!(own(&mut reports), VERSION);
     reports.on_hello(id("W2"), Versions::upto(0));
@@ -53,7 +53,7 @@ fn an_expired_report_counts_as_the_oldest_version() {
     reports.on_report(at(4_000).mono, report("b", 1, vec![]));
     let wire = |ms| reports.last(at(ms).mono, host("b")).map(|report| (report.wire, report.trimmed_before));
     assert_eq!(wire(5_000), Some((VERSION, Hlc(7))));
-    assert_eq!(wire(5_200), Some((VERSION_OLDEST, Hlc(7))), "an older report is no news");
+    assert_eq!(wire(5_200), Some((UNKNOWN, Hlc(7))), "an older report is no news");
 }
 
 #[test]

@@ -1,19 +1,23 @@
 //! Tests of a node's responses and notifications to clients.
 
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::query::Scope;
 use std::net::Ipv4Addr;
 
 use super::*;
 use crate::mesh::io::{Input, Rank};
 use crate::mesh::share::Share;
 use crate::mesh::testing::{at, id, one_of_two, store_state};
-use crate::service::commit::StoreState;
-use crate::service::export::ExportCursor;
-use crate::service::query::{Answer, LiveList, Profile};
-use crate::service::set::Setting;
+use crate::replica::meta::StoreState;
 use crate::wire::heartbeat::{Duty, Fitness, Heartbeat, Life, PrimaryStatus};
 use gaggle_base::id::FeedId;
 use gaggle_base::id::{Origin, PublicKey, UserId};
 use gaggle_base::time::{Hlc, Instant};
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::requests::export::ExportCursor;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::model::users::account::Profile;
 
 fn served(epoch: u64) -> StoreState {
     store_state(epoch, Some(Origin { host: "a".parse().unwrap(), incarnation: 1 }))
@@ -189,12 +193,15 @@ fn further_keys_bring_no_further_reads_or_feeds() {
             );
             let share = person.map_or(Share::Address(addr.into()), Share::Person);
             node.handle_input(at(22), Input::ClientIdentified { client, share }, &mut reads);
-            node.handle_input(at(22), request_from(number, RequestBody::Ask(Question::Devices)), &mut reads);
+            node.handle_input(at(22), request_from(number, RequestBody::Query(Query::Devices)), &mut reads);
             let feed = FeedId(number);
-            let list = LiveList::Everybody.into();
             let token = SessionToken::default();
             let since = VersionVector::new();
-            node.handle_input(at(22), Input::FeedOpened { client, feed, list, token, since }, &mut feeds);
+            node.handle_input(
+                at(22),
+                Input::StreamOpened { client, feed, key: None, kind: StreamKind::Public, token, since },
+                &mut feeds,
+            );
         }
         [reads, feeds].map(|out| out.into_iter().filter(is_busy).count())
     };
@@ -212,16 +219,18 @@ fn further_keys_bring_no_further_reads_or_feeds() {
 fn oversized_and_forbidden_queries_are_not_queued_whole() {
     let ask = |question| {
         let mut out = Vec::new();
-        serving(Rank::Person).handle_input(at(22), request_from(10, RequestBody::Ask(question)), &mut out);
+        serving(Rank::Person).handle_input(at(22), request_from(10, RequestBody::Query(question)), &mut out);
         out.pop()
     };
     let names = || vec![String::new(); 30_000];
-    for question in [Question::Profiles(names()), Question::Relations(names())] {
-        let Some(Output::Query { query, .. }) = ask(question) else { panic!("not asked") };
-        let (Question::Profiles(names) | Question::Relations(names)) = query.question else { panic!("no names") };
+    for question in [Query::Profiles(names()), Query::Relationships(names())] {
+        let Some(Output::Evaluate { request, .. }) = ask(question) else { panic!("not asked") };
+        let (Query::Profiles(names) | Query::Relationships(names)) = request.query else { panic!("no names") };
         assert_eq!(names.capacity(), limits::ANSWER_PEOPLE_MAX);
     }
-    for question in [Question::Export(ExportCursor::default()), Question::Own(Setting::Password)] {
+    for question in
+        [Query::Export(ExportCursor::default(), Scope::Public), Query::Record(Collection::Password, RecordKey::Own)]
+    {
         let Some(Output::Reply { frame: ServerFrame::Response { result: Err(refusal), .. }, .. }) = ask(question)
         else {
             panic!("not refused at once")
@@ -241,22 +250,23 @@ fn only_gateways_receive_the_preferences_of_users() {
         preferences: "{}".into(),
         last_post: None,
         posts: 0,
-        joined: 0,
-        joined_by: 0,
+        following: 0,
+        followers: 0,
         since: Hlc(500),
+        ..Default::default()
     };
     let reported = |rank| {
         let mut node = serving(rank);
         let mut out = Vec::new();
-        let result = Ok(Answer::People { people: vec![profile.clone()], next: None });
-        let done = Input::QueryDone { client: ClientId(10), number: 1, epoch: Epoch(5), result };
+        let result = Ok(QueryResponse::Profiles { profiles: vec![profile.clone()], next: None });
+        let done = Input::Evaluated { client: ClientId(10), number: 1, epoch: Epoch(5), result };
         node.handle_input(at(22), done, &mut out);
-        let [Output::Reply { frame: ServerFrame::Response { result: Ok(Response::Answer(answer)), .. }, .. }] =
+        let [Output::Reply { frame: ServerFrame::Response { result: Ok(Response::Queried(answer)), .. }, .. }] =
             &out[..]
         else {
             panic!("{out:?}")
         };
-        let Answer::People { people, .. } = answer else { panic!("{answer:?}") };
+        let QueryResponse::Profiles { profiles: people, .. } = answer else { panic!("{answer:?}") };
         people[0].preferences.clone()
     };
     assert_eq!([reported(Rank::Person), reported(Rank::Operator)], ["", "{}"]);

@@ -7,7 +7,6 @@ use crate::mesh::testing::{config, pair, two_hosts};
 use crate::wire::events::EventKind;
 use crate::wire::health::{Alarm, GatewayReport, ProcessReport};
 use crate::wire::heartbeat::{Heartbeat, Pulse};
-use gaggle_base::build;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::query::Query;
 
@@ -310,7 +309,8 @@ fn a_gateway_without_users_is_no_session() {
     // An open stream counts, although it sends no requests.
     let token = SessionToken::default();
     let since = VersionVector::new();
-    let feed = Input::FeedOpened { client: ClientId(1), feed: FeedId(1), list: LiveList::Home.into(), token, since };
+    let feed =
+        Input::StreamOpened { client: ClientId(1), feed: FeedId(1), key: None, kind: StreamKind::Home, token, since };
     two.handle(0, feed);
     two.run(70_000, &[0, 1]);
     assert!(!two.nodes.iter().any(Node::is_quiet));
@@ -354,13 +354,13 @@ fn a_report_spreads_at_once_is_repeated_and_ends_with_its_process() {
     let mut two = TwoNodes::of(&topology);
     two.settle();
     let report = |process, gateway, alarms| {
-        Input::Reported(build!(ProcessReport {
+        Input::Reported(ProcessReport {
             gateway,
             alarms,
             gauges: vec![],
             floating_clients: vec![],
             ..ProcessReport::from_parts(id(process))
-        }))
+        })
     };
     let seen = |two: &mut TwoNodes| {
         let (status, health) = two.nodes[0].cluster_health(at(two.ms), Rank::Operator);
@@ -436,7 +436,7 @@ fn an_unchanged_record_is_sent_once_a_second_and_a_changed_one_at_the_next_beat(
 #[test]
 fn an_older_relay_gets_no_pulses() {
     let mut two = two_relays();
-    let hello = PeerHello { versions: Versions::upto(limits::VERSION_7), cluster: "test".into(), boot_id: 1 };
+    let hello = PeerHello { versions: Versions::upto(7), cluster: "test".into(), boot_id: 1 };
     two.handle(0, Input::PeerUp { peer: id("W2"), hello });
     let (full, pulses) = count_beats(&mut two, 1_000);
     assert!(pulses == 0 && full >= 1_000 / limits::RELAY_HEARTBEAT.as_millis(), "{full} and {pulses}");
@@ -449,7 +449,7 @@ fn a_host_is_down_150_ms_after_its_last_pulse_and_up_with_the_next() {
     let pulse = |number| Input::Pulse {
         from: id("W1"),
         boot_id: 1,
-        pulse: build!(Pulse { is_quiet: false, ..Pulse::from_parts(number) }),
+        pulse: Pulse { is_quiet: false, ..Pulse::from_parts(number) },
     };
     two.handle(1, pulse(1_000));
     let is_up = [140, 10].map(|ms| {

@@ -6,8 +6,8 @@
 mod late;
 
 use super::*;
-use crate::service::repair::{Finding, RepairQuery, RepairRequest, Span};
-use crate::service::rows::{RowsMut, Table};
+use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span};
+use crate::replica::rows::{RowsMut, Table};
 use crate::social::tables::derived::{Derived, STATE_KEY};
 use gaggle_protocol::model::record::Record;
 
@@ -15,7 +15,7 @@ use gaggle_protocol::model::record::Record;
 const EVE: PublicKey = PublicKey([3; 32]);
 
 fn lock() -> Operation {
-    Operation::Record(Record::from_parts(Collection::Locked, RecordKey::Own, Value::On))
+    Operation::Record(Record { collection: Collection::Locked, key: RecordKey::Own, value: Value::On })
 }
 
 /// The ways to exclude Bob on the second branch, while he is a follower on the first.
@@ -98,9 +98,9 @@ impl Branch {
 
     /// Writes a followers-only post. Returns the number of further entries that this took.
     fn nodes_for_a_post(&mut self) -> u64 {
-        let before = commit::store_state(&self.rows).entries;
+        let before = crate::service::store_state(&self.rows).entries;
         self.run(ANN, post(Visibility::Private, "another"));
-        commit::store_state(&self.rows).entries - before - 1
+        crate::service::store_state(&self.rows).entries - before - 1
     }
 }
 
@@ -136,7 +136,7 @@ fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branc
 fn every_case_catches_the_mutant_whose_posts_name_no_exclusions() {
     for case in cases() {
         // Before version 10, they named none.
-        let (ours, .., secret) = overtaken(case, limits::VERSION_9);
+        let (ours, .., secret) = overtaken(case, 9);
         assert!(ours.shows(BOB, &secret), "{case:?}");
     }
 }
@@ -144,7 +144,7 @@ fn every_case_catches_the_mutant_whose_posts_name_no_exclusions() {
 #[test]
 fn no_route_shows_a_post_before_the_write_that_excludes_its_reader() {
     for case in cases() {
-        let (mut ours, theirs, concurrent, cursor, secret) = overtaken(case, limits::VERSION_10);
+        let (mut ours, theirs, concurrent, cursor, secret) = overtaken(case, 10);
         // The rows alone decide, so neither a failover nor time changes this.
         ours.compact_after_a_year();
         assert!(ours.shows(ANN, &secret) && ours.shows(BOB, &concurrent), "{case:?}");
@@ -261,7 +261,7 @@ fn a_message_without_its_tree_does_not_hide_its_conversation() {
     ours.pad_to(&theirs);
     theirs.run(ANN, post(Visibility::Direct, "@bob @eve third"));
     ours.copy_log(&theirs);
-    let response = ours.query(UserId::of(&EVE), Query::new_conversations(None, 5));
+    let response = ours.query(UserId::of(&EVE), Query::Conversations { before: None, limit: 5 });
     let Ok(QueryResponse::Conversations { found, .. }) = response else { panic!() };
     assert_eq!(Vec::from_iter(found.iter().map(|one| one.last.post_id())), [first]);
 }

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use crate::mesh::io::{Output, Outputs};
-use crate::service::repair::{Finding, RepairQuery, RepairRequest};
+use crate::replica::repair::{Finding, RepairQuery, RepairRequest};
 use crate::wire::peer::{PeerMessage, SenderMessage};
 use crate::wire::repair::RepairMessage;
 use gaggle_base::id::{Epoch, HostId, ProcessId, VersionVector};

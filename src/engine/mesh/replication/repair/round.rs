@@ -9,7 +9,7 @@
 //! therefore fetches only permanent requests, such as blocks, and the posts follow when it ends. That protects the
 //! posts that do not list whom they exclude: public ones, and those from before version 10.
 
-use crate::service::repair::{Finding, RepairQuery, Span};
+use crate::replica::repair::{Finding, RepairQuery, Span};
 use gaggle_base::limits;
 
 /// The next thing to do with a span. A span that differs passes through these stages in order.

@@ -2,21 +2,26 @@
 
 use super::*;
 use crate::mesh::testing::{at, id};
-use crate::service::commit::{self, EntryBatch, StoreState, WriterMark};
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::log::read_log;
-use crate::service::post::{Post, PostId};
-use crate::service::repair::missing_entries;
-use crate::service::revision::Revision;
-use crate::service::rows::{Rows, RowsMut, Table, Walk};
-use crate::service::snapshot::{Part, read_chunk};
-use crate::service::tables::Tables;
-use crate::service::trim::Trim;
-use crate::service::{digest_of, faults};
+use crate::replica::digest::digest_of;
+use crate::replica::log::EntryBatch;
+use crate::replica::log::missing_entries;
+use crate::replica::memory_tables::Tables;
+use crate::replica::meta::{StoreState, WriterMark};
+use crate::replica::rows::{Rows, RowsMut, Table, Walk};
+use crate::replica::snapshot::Part;
+use crate::replica::trim::Trim;
+use crate::service;
+use crate::service::faults;
+use crate::service::read_chunk;
+use crate::service::read_log;
+use crate::social::tables::schema::Entry;
 use gaggle_base::convert;
 use gaggle_base::id::{Origin, UserId};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Change;
+use gaggle_protocol::model::posts::post::Revision;
+use gaggle_protocol::model::posts::post::{Post, PostId};
 
 const AUTHOR: UserId = UserId([1; 16]);
 
@@ -42,17 +47,17 @@ struct Replica(Tables);
 impl Replica {
     fn new() -> Self {
         let mut replica = Self(Tables::default());
-        commit::take_epoch(&mut replica.0, &WriterMark { process: id("W1"), pid: 1, version: 1 });
-        replica.write(Write::RaiseVersion(limits::VERSION_10));
+        service::take_epoch(&mut replica.0, &WriterMark { process: id("W1"), pid: 1, version: 1 });
+        replica.write(Write::RaiseVersion(10));
         replica
     }
 
     fn state(&self) -> StoreState {
-        commit::store_state(&self.0)
+        service::store_state(&self.0)
     }
 
     fn write(&mut self, write: Write) -> WriteOutcome {
-        commit::commit(&mut self.0, Epoch(1), Wall(0), &[(WriteId(1), write)]).unwrap().outcomes.remove(0).1
+        service::commit(&mut self.0, Epoch(1), Wall(0), &[(WriteId(1), write)]).unwrap().outcomes.remove(0).1
     }
 
     /// Applies the next entries of a host: their timestamps, request ids and payloads.
@@ -63,7 +68,17 @@ impl Replica {
             let user = if matches!(payload, Payload::Trim(_)) { UserId::NOBODY } else { AUTHOR };
             let id = EntryId { origin, seq: Seq(seq) };
             let request = request.parse().unwrap();
-            Entry { id, hlc: Hlc(hlc), user, request, after: VersionVector::new(), payload }.encode()
+            Entry {
+                id,
+                hlc: Hlc(hlc),
+                user,
+                request,
+                after: VersionVector::new(),
+                payload,
+                backdated: None,
+                is_late_act: false,
+            }
+            .encode()
         });
         assert_eq!(
             self.write(Write::Batch(EntryBatch { origin, from, entries: entries.collect() })),
@@ -114,7 +129,7 @@ impl Replica {
 }
 
 fn post_payload(text: &str) -> Payload {
-    Payload::Post(Post::new(text.parse().unwrap()))
+    Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default()))
 }
 
 /// A post whose text is its request id.
@@ -124,7 +139,11 @@ fn post(hlc: u64, text: &str) -> (u64, String, Payload) {
 
 fn delete(hlc: u64, text: &str) -> (u64, String, Payload) {
     let post = PostId { author: AUTHOR, request: text.parse().unwrap() };
-    (hlc, format!("delete-{text}"), Payload::Revision(Revision { post, text: None, presentation: None }))
+    (
+        hlc,
+        format!("delete-{text}"),
+        Payload::Revision(Revision { post, change: Change { text: None, presentation: None, ..Change::default() } }),
+    )
 }
 
 /// Checks that two replicas converge on these posts, whichever pulls first.

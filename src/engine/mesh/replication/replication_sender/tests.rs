@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::mesh::testing::{origin, store_state, upto};
-use crate::service::commit::{EntryBatch, StoreState};
+use crate::replica::log::EntryBatch;
+use crate::replica::meta::StoreState;
 use gaggle_base::id::{Digest, EntryId};
 
 /// A relay of `a` with a stream to `b`, whose primary holds nothing; the log of `a` begins after 5 of 9 entries.

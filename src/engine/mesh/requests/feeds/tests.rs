@@ -2,14 +2,13 @@
 
 use super::*;
 use crate::mesh::testing::at;
-use crate::service::entry::Timestamp;
-use crate::service::feed::FeedStep;
-use crate::service::query::LiveList;
-use crate::service::query::{FeedItem, PostDetails, ShownPost};
-use crate::service::step_from_v1;
+use crate::social::timelines::streams::StreamStep;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{Origin, PublicKey, Seq};
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::{PostDetails, PostView, StreamEvent};
+use gaggle_protocol::order::Timestamp;
 
 const FEED: FeedId = FeedId(1);
 
@@ -18,11 +17,11 @@ fn user(person: u64) -> UserId {
 }
 
 /// A stream with this number, of the client with the same number, which has seen nothing.
-fn new_feed(number: u64, list: LiveList) -> NewFeed {
+fn new_feed(number: u64, list: StreamKind) -> NewFeed {
     NewFeed {
         id: FeedId(number),
         client: ClientId(number),
-        request: list.into(),
+        request: crate::wire::client::StreamRequest { key: None, kind: list },
         seen: VersionVector::new(),
         since: VersionVector::new(),
     }
@@ -42,7 +41,7 @@ fn held(a: u64, b: u64) -> VersionVector {
 /// A primary's streams, with one stream that resumes after `since` and whose client has seen `token`.
 fn feeds(epoch: u64, token: VersionVector, since: VersionVector) -> Feeds {
     let mut feeds = Feeds::new(Epoch(epoch), Readers::Everybody);
-    open_for(&mut feeds, 1, NewFeed { id: FEED, seen: token, since, ..new_feed(1, LiveList::Home) });
+    open_for(&mut feeds, 1, NewFeed { id: FEED, seen: token, since, ..new_feed(1, StreamKind::Home) });
     feeds
 }
 
@@ -77,7 +76,7 @@ fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
     let mut now = open(3);
     let shown = held(1, 0);
     let [(late, _), (current, _)] = [&mut before, &mut now].map(|feeds| advance(feeds, &shown).unwrap());
-    let post = ShownPost {
+    let post = PostView {
         id: "hello".parse().unwrap(),
         author: "ann".into(),
         timestamp: Timestamp { hlc: Hlc::ZERO, origin: Origin { host: "a".parse().unwrap(), incarnation: 1 } },
@@ -90,10 +89,7 @@ fn the_result_of_a_read_from_an_earlier_epoch_is_ignored() {
         let mut out = Outputs::new();
         now.on_read(
             read,
-            Ok(step_from_v1(
-                vec![FeedStep { feed: FEED, items: Ok(vec![FeedItem::Post(post.clone())]) }],
-                shown.clone(),
-            )),
+            Ok((vec![StreamStep { feed: FEED, events: Ok(vec![StreamEvent::Post(post.clone())]) }], shown.clone())),
             &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
             &mut out,
         );
@@ -110,15 +106,10 @@ fn the_token_omits_entries_that_only_the_cursor_names() {
     let (read, _) = advance(&mut feeds, &shown).unwrap();
     let mut cursor = shown.clone();
     cursor.set(Origin { host: "x".parse().unwrap(), incarnation: 9 }, Seq(5));
-    let steps = vec![FeedStep { feed: FEED, items: Ok(Vec::new()) }];
+    let steps = vec![StreamStep { feed: FEED, events: Ok(Vec::new()) }];
     let mut out = Outputs::new();
-    feeds.on_read(
-        read,
-        Ok(step_from_v1(steps, cursor)),
-        &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO },
-        &mut out,
-    );
-    let [Output::Feed { frame: FeedFrame::Items { token, .. }, .. }] = &out[..] else { panic!("{out:?}") };
+    feeds.on_read(read, Ok((steps, cursor)), &SessionToken { vector: shown.clone(), hlc: Hlc::ZERO }, &mut out);
+    let [Output::Feed { frame: FeedFrame::Events { token, .. }, .. }] = &out[..] else { panic!("{out:?}") };
     assert_eq!(token.vector, shown);
 }
 
@@ -157,7 +148,7 @@ fn anonymous_clients_cannot_use_all_stream_slots() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let places = u64::try_from(limits::NAMELESS_FEEDS_MAX).unwrap();
     for number in 0..=places {
-        open_for(&mut feeds, number, new_feed(number, LiveList::Everybody));
+        open_for(&mut feeds, number, new_feed(number, StreamKind::Public));
     }
     let mut out = Outputs::new();
     feeds.advance(.., &held(1, 0), &mut out);
@@ -176,7 +167,7 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     for number in (0..).take(limits::PERSON_FEEDS_MAX) {
         let feed = FeedId(number);
         let client = ClientId(number);
-        open_for(&mut feeds, 1, new_feed(number, LiveList::Home));
+        open_for(&mut feeds, 1, new_feed(number, StreamKind::Home));
         reads.extend(advance(&mut feeds, &shown));
         if number % 2 == 0 { feeds.on_closed(feed) } else { feeds.on_client_closed(client) }
     }
@@ -188,7 +179,7 @@ fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
 /// Public streams with these numbers, which have completed their first read at this cursor.
 fn open_at(feeds: &mut Feeds, numbers: std::ops::Range<u64>, cursor: &VersionVector) {
     for number in numbers {
-        open_for(feeds, number, NewFeed { since: cursor.clone(), ..new_feed(number, LiveList::Everybody) });
+        open_for(feeds, number, NewFeed { since: cursor.clone(), ..new_feed(number, StreamKind::Public) });
     }
     let (read, _) = advance(feeds, cursor).unwrap();
     finish(feeds, read, &[], cursor);
@@ -263,7 +254,7 @@ fn idle_streams_get_the_cursor_after_enough_entries_and_time() {
         feeds.announce_cursor(at(ms).mono, &SessionToken::default(), &mut out);
         (0..2).for_each(|number| feeds.on_written(FeedId(number)));
         let feed_of = |output: &Output| {
-            let Output::Feed { feed, frame: FeedFrame::Items { items, cursor, .. } } = output else {
+            let Output::Feed { feed, frame: FeedFrame::Events { events: items, cursor, .. } } = output else {
                 panic!("{output:?}")
             };
             assert!(items.is_empty() && *cursor == held(seq, 0));
@@ -283,7 +274,8 @@ fn streams_that_open_together_share_a_read() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let mut out = Outputs::new();
     for id in 0..100 {
-        let new = NewFeed { client: ClientId(1), seen: held(1, 0), since: held(1, 0), ..new_feed(id, LiveList::Home) };
+        let new =
+            NewFeed { client: ClientId(1), seen: held(1, 0), since: held(1, 0), ..new_feed(id, StreamKind::Home) };
         open_for(&mut feeds, id, new);
         feeds.advance_one(FeedId(id), &held(2, 0), &mut out);
     }

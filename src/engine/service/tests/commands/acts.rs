@@ -8,7 +8,6 @@ use crate::social::context::Source;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, posts, records};
-use gaggle_base::build;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -18,13 +17,13 @@ use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::act::{ActTerms, Predecessors};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope, StreamKind};
+use gaggle_protocol::model::requests::query::{Query, StreamKind};
 use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 use gaggle_protocol::model::users::account::FollowState;
 
 pub(super) fn upgraded() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(limits::VERSION_13));
+    host.write(Write::RaiseVersion(13));
     host
 }
 
@@ -46,9 +45,9 @@ pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> 
 #[test]
 fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
     let mut host = upgraded();
-    let expired = build!(ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() });
+    let expired = ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() };
     let error = act(&mut host, "a", expired, Operation::follow("bob")).unwrap_err();
-    assert_eq!(error.reason(), Some(Reason::LeaseExpired));
+    assert_eq!(error.reason, Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", ActTerms::default(), Operation::follow("bob")).unwrap().created, 1);
     assert_eq!(act(&mut host, "a", expired, Operation::follow("bob")).unwrap().created, 0);
 }
@@ -79,7 +78,7 @@ fn older_clusters_and_other_clients_store_no_repeat() {
 #[test]
 fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
     let mut host = upgraded();
-    let keyed = build!(ActTerms { is_keyed: true, ..ActTerms::default() });
+    let keyed = ActTerms { is_keyed: true, ..ActTerms::default() };
     let text = |text: &str| Value::Text(text.parse().unwrap());
     let mut set =
         |collection, words| act(&mut host, "a", keyed, Operation::set_own(collection, text(words))).unwrap().created;
@@ -99,7 +98,7 @@ fn a_post_that_two_hosts_accepted_before_the_upgrade_keeps_its_id() {
     let mut hosts = [club(), empty("b", 50_000)];
     let [first, second] = &mut hosts;
     second.pull(first);
-    for (id, version) in [("app-old", limits::VERSION_12), ("app-new", limits::VERSION_13)] {
+    for (id, version) in [("app-old", 12), ("app-new", 13)] {
         for (host, later) in [(&mut *first, 100_000), (&mut *second, 200_000)] {
             host.write(Write::RaiseVersion(version));
             host.wall = Wall(u64::from(version) * 1_000_000 + later);
@@ -118,7 +117,7 @@ const SECOND: u64 = 1_000_000;
 fn sent_at(second: u64) -> ActTerms {
     let at = Some(Wall(second * SECOND));
     let end = Some(Wall(second * SECOND + SECOND / 2));
-    build!(ActTerms { sent_at: at, acted_at: at, not_after: end, ..ActTerms::default() })
+    ActTerms { sent_at: at, acted_at: at, not_after: end, ..ActTerms::default() }
 }
 
 fn follows_bob(host: &Host) -> bool {
@@ -129,7 +128,7 @@ fn follows_bob(host: &Host) -> bool {
 fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_host() {
     let mut slow = upgraded();
     let mut other = empty("b", 2 * SECOND);
-    other.write(Write::RaiseVersion(limits::VERSION_13));
+    other.write(Write::RaiseVersion(13));
     other.pull(&slow);
     act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
     slow.wall = Wall(5 * SECOND);
@@ -159,13 +158,13 @@ fn a_late_write_is_rejected_only_if_it_may_undo_a_later_act() {
     host.wall = Wall(3 * SECOND);
     let later = act(&mut host, "later", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
     let repeat = act(&mut host, "repeat", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
-    let mut reason = |id, terms, op| act(&mut host, id, terms, op).err().map(|error| error.reason().unwrap());
-    let late = build!(ActTerms { acted_at: Some(Wall(SECOND)), ..sent_at(3) });
+    let mut reason = |id, terms, op| act(&mut host, id, terms, op).err().map(|error| error.reason.unwrap());
+    let late = ActTerms { acted_at: Some(Wall(SECOND)), ..sent_at(3) };
     assert_eq!(reason("a", late, Operation::unfollow("bob")), Some(Reason::Overtaken));
     assert_eq!(reason("b", sent_at(1), Operation::follow("cat")), Some(Reason::LeaseExpired));
     assert_eq!(reason("c", late, Operation::follow("cat")), None, "it changes another thing");
     assert_eq!(reason("d", late, Operation::follow("cat")), None, "it agrees with the later act");
-    let after = |from| build!(ActTerms { follows: Some(Predecessors { from, upto: repeat.entry }), ..late });
+    let after = |from| ActTerms { follows: Some(Predecessors { from, upto: repeat.entry }), ..late };
     assert_eq!(reason("e", after(repeat.hlc), Operation::unfollow("bob")), Some(Reason::Overtaken));
     assert_eq!(reason("f", after(later.hlc), Operation::unfollow("bob")), None);
 }
@@ -174,17 +173,17 @@ fn a_late_write_is_rejected_only_if_it_may_undo_a_later_act() {
 fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
     let mut host = upgraded();
     host.wall = Wall(20 * SECOND);
-    assert_eq!(act(&mut host, "a", sent_at(9), post("text")).unwrap_err().reason(), Some(Reason::LeaseExpired));
+    assert_eq!(act(&mut host, "a", sent_at(9), post("text")).unwrap_err().reason, Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", sent_at(10), post("text")).unwrap().accepted.unwrap().hlc.wall(), Wall(10 * SECOND));
     host.rules.source = Source::Person;
-    assert_eq!(act(&mut host, "b", sent_at(15), post("text")).unwrap_err().reason(), Some(Reason::LeaseExpired));
+    assert_eq!(act(&mut host, "b", sent_at(15), post("text")).unwrap_err().reason, Some(Reason::LeaseExpired));
 }
 
 #[test]
 fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
     let key_lifetime = Some(std::time::Duration::from_secs(100));
     let mut host = upgraded();
-    let terms = build!(ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() });
+    let terms = ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() };
     let created = [10, 109, 190, 199, 289, 291, 299, 5_000].map(|second| {
         host.wall = Wall(second * SECOND);
         act(&mut host, "key", terms, Operation::follow("bob")).unwrap().created
@@ -195,7 +194,7 @@ fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
 /// The terms of a request that has arrived at one second, and is sent at another.
 fn late(arrived: u64, sent: u64) -> ActTerms {
     let at = Some(Wall(arrived * SECOND));
-    build!(ActTerms { acted_at: at, effect_at: at, ..sent_at(sent) })
+    ActTerms { acted_at: at, effect_at: at, ..sent_at(sent) }
 }
 
 /// Two hosts, of which the first has missed the seconds from 1 to 5, and has written since.
@@ -212,7 +211,7 @@ fn returning(version: u16) -> [Host; 2] {
 
 #[test]
 fn a_late_act_loses_to_a_later_one_that_its_host_lacks() {
-    for (version, later_act_wins) in [(limits::VERSION_16, false), (limits::VERSION_17, true)] {
+    for (version, later_act_wins) in [(16, false), (17, true)] {
         let [mut away, mut other] = returning(version);
         act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
         act(&mut away, "late", late(1, 5), Operation::follow("bob")).unwrap();
@@ -225,12 +224,12 @@ fn a_late_act_loses_to_a_later_one_that_its_host_lacks() {
 
 #[test]
 fn late_acts_on_one_thing_keep_their_order() {
-    let [mut host, _] = returning(limits::VERSION_17);
+    let [mut host, _] = returning(17);
     let mut follows = None;
     // The second request was abandoned, so it may be older than the first.
     for (number, arrived) in [2, 1, 3, 3].into_iter().enumerate() {
         let op = if number % 2 == 0 { Operation::follow("bob") } else { Operation::unfollow("bob") };
-        let terms = build!(ActTerms { follows, ..late(arrived, 5) });
+        let terms = ActTerms { follows, ..late(arrived, 5) };
         let accepted = act(&mut host, &format!("{number}"), terms, op).unwrap().accepted.unwrap();
         follows = Some(Predecessors::extended(follows, &accepted));
         assert_eq!(follows_bob(&host), number % 2 == 0);
@@ -239,21 +238,21 @@ fn late_acts_on_one_thing_keep_their_order() {
 
 #[test]
 fn a_late_act_notifies_at_the_top_and_under_one_id() {
-    let [mut host, _] = returning(limits::VERSION_17);
+    let [mut host, _] = returning(17);
     perform(&mut host, key(CAT), "newer", Action::Operations(vec![Operation::follow("bob")])).unwrap();
     let since = host.store_state().vector;
     act(&mut host, "late", late(1, 5), Operation::follow("bob")).unwrap();
 
     let QueryResponse::Notifications { found, .. } = host.response(BOB, Query::notifications(40)) else { panic!() };
     assert_eq!(Vec::from_iter(found.iter().map(|one| one.by.as_str())), ["ann", "cat"]);
-    let events = host.events(BOB, Scope::All, StreamKind::Notifications, &since);
+    let events = host.events(BOB, StreamKind::Notifications, &since);
     let [StreamEvent::Notification { notification, .. }] = &events[..] else { panic!("{events:?}") };
     assert_eq!(notification.timestamp, found[0].timestamp);
 }
 
 #[test]
 fn a_late_lock_leaves_the_followers_that_its_host_has_accepted() {
-    let [mut host, _] = returning(limits::VERSION_17);
+    let [mut host, _] = returning(17);
     perform(&mut host, key(CAT), "follow", Action::Operations(vec![Operation::follow("ann")])).unwrap();
     host.wall = Wall(6 * SECOND);
     act(&mut host, "lock", late(1, 6), Operation::set_own(Collection::Locked, Value::On)).unwrap();
@@ -262,7 +261,7 @@ fn a_late_lock_leaves_the_followers_that_its_host_has_accepted() {
 
 #[test]
 fn a_late_act_precedes_neither_its_post_nor_what_a_credential_revokes() {
-    let [mut host, _] = returning(limits::VERSION_17);
+    let [mut host, _] = returning(17);
     let liked = PostId { author: user(BOB), request: "meanwhile".parse().unwrap() };
     let (posted, _) = posts::find(&host.rows, &liked).unwrap();
     host.wall = Wall(6 * SECOND);

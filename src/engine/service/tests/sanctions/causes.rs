@@ -1,6 +1,6 @@
 //! Ending one cause of a suspension leaves the others.
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::BOB;
 use crate::service::testing::federation::EVE;
 use crate::service::testing::host::user;

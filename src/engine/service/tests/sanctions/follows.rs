@@ -14,7 +14,7 @@ use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, operator_id, operator_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope};
+use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::bulk::Measure;
 
@@ -65,8 +65,7 @@ fn a_later_follower_on_her_server_cannot_fetch_the_post_for_her() {
         host.bulk(None, Measure::Suspend, &[EVE.id()]);
         let post = host.publish(ANN, new_post(Visibility::Private, "secret"));
         add_follower(&mut host, server.url("inbox"));
-        let response =
-            host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(FAY.id(), post)));
+        let response = host.evaluate(operator_id(), Query::Federation(FederationQuery::Post(FAY.id(), post)));
         assert!(matches!(response, Ok(QueryResponse::Posts { posts, .. }) if posts.len() == found));
     }
 }

@@ -5,7 +5,6 @@ use crate::replica::rows::{Table, decode_first};
 use crate::service::testing::club::{BOB, CAT, club, merge, new_post, replica_of, reply, text, upgraded};
 use crate::service::testing::host::{Host, refused, user};
 use crate::social::tables::names;
-use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::{NewPost, Visibility};
@@ -43,7 +42,7 @@ fn a_restricted_reply_reaches_the_namesake_in_its_thread() {
     let cases = [
         (reply(&seconds, Visibility::Direct, "@zoe psst"), SECOND),
         (reply(&below, Visibility::Private, "@cat @Zoe psst"), SECOND),
-        (build!(NewPost { to: vec!["zoe".into()], ..reply(&seconds, Visibility::Direct, "psst") }), SECOND),
+        (NewPost { to: vec!["zoe".into()], ..reply(&seconds, Visibility::Direct, "psst") }, SECOND),
         (reply(&seconds, Visibility::Direct, &explicit), FIRST),
         (reply(&firsts, Visibility::Direct, "@zoe psst"), FIRST),
         (new_post(Visibility::Direct, "@zoe psst"), FIRST),

@@ -1,30 +1,32 @@
 //! The display name and the counts of a profile.
 
-use crate::service::admission::WriteOp;
-use crate::service::query::{Answer, PostList, Query, Question};
-use crate::service::set::{Setting, Value};
 use crate::service::testing::host::{refused, user};
-use crate::service::testing::v1::three_users;
+use crate::service::testing::public_site::three_users;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 #[test]
 fn a_profile_has_a_validated_display_name_and_counts() {
     let mut host = three_users();
     host.say(2, "hello", None);
-    host.ask(2, WriteOp::set_own(Setting::DisplayName, Value::Text("Bob the Builder".parse().unwrap())));
-    let unseen = WriteOp::set_own(Setting::DisplayName, Value::Text("\u{200d} \u{302}".parse().unwrap()));
+    host.ask(2, Operation::set_own(Collection::DisplayName, Value::Text("Bob the Builder".parse().unwrap())));
+    let unseen = Operation::set_own(Collection::DisplayName, Value::Text("\u{200d} \u{302}".parse().unwrap()));
     assert_eq!(refused(host.try_ask(2, "unseen", unseen)), ErrorCode::BadRequest);
-    let long = WriteOp::set_own(Setting::DisplayName, Value::Text("x".repeat(51).parse().unwrap()));
+    let long = Operation::set_own(Collection::DisplayName, Value::Text("x".repeat(51).parse().unwrap()));
     assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name may have up to 50 characters");
-    let hidden = WriteOp::set_own(Setting::DisplayName, Value::Text("ann\u{200b}".parse().unwrap()));
+    let hidden = Operation::set_own(Collection::DisplayName, Value::Text("ann\u{200b}".parse().unwrap()));
     assert_eq!(host.try_ask(2, "hidden", hidden).unwrap_err().code, ErrorCode::BadRequest);
     for text in ["BO", "the build"] {
-        let question = Question::People { text: text.into(), after: String::new() };
-        let Answer::People { people, next: None } = host.read(&Query { user: user(1), question }).unwrap() else {
+        let question = Query::SearchAccounts { text: text.into(), after: String::new() };
+        let QueryResponse::Profiles { profiles: people, next: None } = host.read(&(user(1), question)).unwrap() else {
             panic!("not all people")
         };
-        let found: Vec<_> = people.iter().map(|it| (&*it.name, &*it.display_name, it.posts, it.joined_by)).collect();
+        let found: Vec<_> = people.iter().map(|it| (&*it.name, &*it.display_name, it.posts, it.followers)).collect();
         assert_eq!(found, [("bob", "Bob the Builder", 1, 1)]);
     }
 }
@@ -33,7 +35,7 @@ fn a_profile_has_a_validated_display_name_and_counts() {
 #[test]
 fn a_display_name_cannot_contain_a_local_mention_or_padding() {
     let mut host = three_users();
-    let named = |name: &str| WriteOp::set_own(Setting::DisplayName, Value::Text(name.parse().unwrap()));
+    let named = |name: &str| Operation::set_own(Collection::DisplayName, Value::Text(name.parse().unwrap()));
     for name in ["Bob @bob", "Bob @\u{200d}bob", "Bob\u{2003}\u{2003}."] {
         assert_eq!(refused(host.try_ask(3, "n", named(name))), ErrorCode::BadRequest, "{name}");
     }
@@ -44,10 +46,12 @@ fn a_display_name_cannot_contain_a_local_mention_or_padding() {
 fn the_post_count_is_not_capped_and_omits_boosts() {
     let mut host = three_users();
     host.post(2, "hello");
-    let post = host.posts(1, PostList::Everybody)[0].post_id();
-    host.ask(1, WriteOp::set_post(Setting::Boost, post, Value::On));
+    let post = host.posts(1, Timeline::Public)[0].post_id();
+    host.ask(1, Operation::set_post(Collection::Boost, post, Value::On));
     (0..limits::COUNT_MAX + 1).for_each(|_| drop(host.post(1, "again")));
-    let question = Question::Profiles(vec!["ann".into()]);
-    let Ok(Answer::People { people, .. }) = host.read(&Query { user: user(1), question }) else { panic!("no people") };
+    let question = Query::Profiles(vec!["ann".into()]);
+    let Ok(QueryResponse::Profiles { profiles: people, .. }) = host.read(&(user(1), question)) else {
+        panic!("no people")
+    };
     assert_eq!(people[0].posts, limits::COUNT_MAX + 1);
 }

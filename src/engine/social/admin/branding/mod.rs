@@ -45,7 +45,7 @@ fn check_setting(_: Context<'_>, record: &Record) -> Result<(), Refusal> {
 fn check_emoji(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let (RecordKey::Tag(name), Value::Typed(_)) = (&record.key, &record.value) else { return Ok(()) };
     shortcode(name.as_str()).map_err(bad_request)?;
-    let max = cx.widened(limits::EMOJI_MAX, limits::WIDE_EMOJI_MAX);
+    let max = limits::WIDE_EMOJI_MAX;
     if emoji(cx.view()).filter(|(other, _)| other != name.as_str()).count() >= max {
         return Err(bad_request(format!("a site can have at most {max} emoji: remove one first")));
     }

@@ -7,7 +7,6 @@ mod tests;
 use crate::social::context::Intent;
 use crate::social::declaration::prelude::*;
 use crate::social::moderation::{self, causes::History};
-use crate::social::posts::publish;
 use crate::social::tables::policy::marks_missing_post;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::users::admin::Warning;
@@ -17,7 +16,6 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Suspend, Account, Toggle, Operators, Public, Always(MODERATION))
         .verb("suspend", "suspended")
         .flags(&[ForModerators, Sanction, KeepsHistory])
-        .admission(admit_suspension)
         .repeats(changes_causes),
     declare(Collection::Silence, Account, Toggle, Operators, Public, Always(MODERATION))
         .verb("silence", "silenced")
@@ -52,10 +50,6 @@ fn changes_causes(cx: Context<'_>, record: &Record) -> Option<bool> {
         Step::Lift(_) | Step::Derive | Step::Reset(_) => false,
     };
     is_stored.then_some(true).or(keeps_out(cx, record))
-}
-
-fn admit_suspension(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
-    if record.deletes_account_of(cx.user) { publish::check_nothing_left(cx) } else { Ok(()) }
 }
 
 fn admit_deletion_order(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

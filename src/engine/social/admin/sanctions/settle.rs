@@ -16,7 +16,6 @@ use crate::replica::fork::Conflict;
 use crate::replica::{keys, rows};
 use crate::social::federation::outgoing::{corrections, outbox};
 use crate::social::moderation::causes::{History, SANCTIONS};
-use gaggle_base::capability;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
@@ -56,10 +55,10 @@ fn correct(commit: &mut Commit<'_, Payload>, collection: Collection, user: UserI
     let history = History::load(&commit.rows, collection, user);
     let value = history.value();
     let wrong = history.writes.last().filter(|last| last.is_on != (value == Value::On));
-    let Some(last) = wrong.filter(|_| commit.meta().version >= capability::SANCTION_CAUSES) else { return Ok(()) };
+    let Some(last) = wrong else { return Ok(()) };
     // Hosts that make the same correction make one request.
     let id = Step::Derive.request_id(&derived_id("after", key_of(rows::encode(&(last.at, last.key)))));
-    let record = Record::from_parts(collection, RecordKey::Account(user), value);
+    let record = Record { collection, key: RecordKey::Account(user), value };
     commit.create_own(operator_id(), id, Payload::Record(record))?;
     if collection == Collection::Suspend { outbox::queue_profile(commit, user) } else { Ok(()) }
 }

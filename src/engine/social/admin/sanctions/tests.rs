@@ -1,15 +1,14 @@
 //! Silenced and warned accounts, and the count of removed posts.
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, current_club, new_post, reply};
 use crate::service::testing::host::{Host, refused, user};
-use crate::wire::client::FeedFrame;
 use gaggle_base::error::ErrorCode;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{DirectoryOrder, Query, Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{DirectoryOrder, Query, StreamKind, Timeline};
 use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse, StreamEvent};
 use gaggle_protocol::model::users::admin::{Sanction, Warning};
 
@@ -25,13 +24,13 @@ fn a_silenced_account_reaches_only_its_followers_and_those_who_look_it_up() {
         assert_eq!([ANN, BOB, CAT].map(|who| host.sees(who, of.clone()).len()), [1, 1, 0], "{of:?}");
     }
     for kind in [StreamKind::Public, StreamKind::Home, StreamKind::Hashtag("ad".into())] {
-        let is_quiet = |who| host.events(who, Scope::All, kind.clone(), &since).is_empty();
+        let is_quiet = |who| host.events(who, kind.clone(), &since).is_empty();
         assert_eq!([BOB, CAT, DAN].map(is_quiet), [false, true, true], "{kind:?}");
     }
     let is_notified = |host: &Host, who| host.notifiers(who).contains(&(NotificationKind::Mention, "ann".into()));
     assert_eq!([BOB, DAN].map(|who| is_notified(&host, who)), [true, false]);
     assert_eq!((host.readers(&post).len(), host.sees(CAT, Timeline::Profile("ann".into())).len()), (5, 1));
-    let directory = host.response(CAT, Query::new_directory(DirectoryOrder::New, 0, 9));
+    let directory = host.response(CAT, Query::Directory { order: DirectoryOrder::New, offset: 0, limit: 9 });
     assert!(matches!(directory, QueryResponse::Profiles { profiles, .. } if profiles.len() == 3));
     host.publish(ANN, reply(&root, Visibility::Unlisted, "reply"));
     assert_eq!([BOB, CAT].map(|who| host.sees(who, Timeline::Thread(root.clone())).len()), [2, 1]);
@@ -49,16 +48,11 @@ fn a_warning_reaches_only_its_account() {
     assert_eq!(refused(host.try_run(DAN, op.clone())), ErrorCode::NotOperator);
     host.run_as_operator(op);
     assert_eq!([CAT, DAN].map(|who| host.notifiers(who)), [vec![(NotificationKind::Warning, "cat".into())], vec![]]);
-    let events = |who, scope| host.events(who, scope, StreamKind::Home, &since);
-    let delivered = events(CAT, Scope::All);
+    let events = |who| host.events(who, StreamKind::Home, &since);
+    let delivered = events(CAT);
     let [StreamEvent::Notification { notification, .. }] = &delivered[..] else { panic!("{delivered:?}") };
     assert_eq!(notification.warning.as_deref(), Some(&warning));
-    let sent = |version| {
-        let frame = FeedFrame::Events { events: delivered.clone(), cursor: since.clone(), token: Default::default() };
-        matches!(frame.for_version(version), FeedFrame::Events { events, .. } if !events.is_empty())
-    };
-    assert_eq!([9, 10].map(sent), [false, true], "an older client could not decode it");
-    assert!(events(DAN, Scope::All).is_empty() && events(CAT, Scope::Unrestricted).is_empty());
+    assert!(events(DAN).is_empty());
 }
 
 #[test]

@@ -1,21 +1,24 @@
 //! Invites, recovery codes and lockouts.
 
-use crate::service::admission::WriteOp;
-use crate::service::commit::Write;
-use crate::service::query::{Answer, Query, Question};
-use crate::service::set::{Setting, Value};
+use crate::service::Write;
 use crate::service::testing::host::{Host, refused, user};
-use crate::service::testing::v1::{MINUTE, three_users};
+use crate::service::testing::public_site::{MINUTE, three_users};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_base::topology::Registration;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::record::operator_key;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Query;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 impl Host {
     fn invite(&mut self, text: &str) {
         let until = Wall(self.wall.0 + MINUTE);
-        self.operate(WriteOp::invite(text, until).unwrap());
+        self.operate(Operation::invite(text, until).unwrap());
     }
 }
 
@@ -35,7 +38,7 @@ fn an_invite_admits_one_account_across_hosts_and_retries() {
     // The response is lost, and the user retries at a host that lacks the first attempt. Both merge into one
     // registration.
     assert!(a.login(1, "ann", Some("ABCD-efgh ")).is_ok());
-    let undone = b.try_ask_by(operator_key(), "undo", WriteOp::end_invite(None, "abcd-efgh")).unwrap_err();
+    let undone = b.try_ask_by(operator_key(), "undo", Operation::end_invite(None, "abcd-efgh")).unwrap_err();
     assert!(undone.message.starts_with("ann has registered with this invite"), "{undone}");
     a.pull(&b);
     b.pull(&a);
@@ -45,7 +48,7 @@ fn an_invite_admits_one_account_across_hosts_and_retries() {
         assert_eq!(b.login(1, "Ann", invite).unwrap().user, ann.user);
     }
     b.invite("to-the-wrong-one");
-    b.operate(WriteOp::end_invite(None, "To-the-wrong-one"));
+    b.operate(Operation::end_invite(None, "To-the-wrong-one"));
     assert_eq!(refused(b.login(4, "eve", Some("to-the-wrong-one"))), ErrorCode::NotInvited);
     assert_eq!(refused(a.login(2, "bob", Some("abcd-efgh"))), ErrorCode::NotInvited);
 }
@@ -56,20 +59,20 @@ fn a_recovery_code_adds_one_device_to_one_account() {
     host.invite("one");
     let ann = host.login(1, "ann", Some("one")).unwrap().user;
     let until = Wall(host.wall.0 + MINUTE);
-    host.operate(WriteOp::invite_back(ann, "abcd", until).unwrap());
+    host.operate(Operation::invite_back(ann, "abcd", until).unwrap());
     assert_eq!(refused(host.add_device(2, "ann", "abce")), ErrorCode::WrongCode);
     assert_eq!(host.add_device(2, "ann", "abcd").unwrap().user, ann);
     assert_eq!(refused(host.add_device(3, "ann", "abcd")), ErrorCode::WrongCode, "it is for one device");
     assert_eq!(refused(host.add_device(3, "ann", "ABCD")), ErrorCode::WrongCode, "however it is written");
-    let used = WriteOp::add_device("ann", "abcd".parse().unwrap()).fixed_id().unwrap();
-    let undone = host.try_ask_by(operator_key(), used.as_str(), WriteOp::end_invite(Some(ann), "abcd")).unwrap_err();
+    let used = Operation::add_device("ann", "abcd".parse().unwrap()).fixed_id().unwrap();
+    let undone = host.try_ask_by(operator_key(), used.as_str(), Operation::end_invite(Some(ann), "abcd")).unwrap_err();
     assert!(undone.message.contains("`gaggle invite --back ann`"), "{undone:?}");
-    host.operate(WriteOp::invite_back(ann, "ijkl", until).unwrap());
-    host.ask(1, WriteOp::set_password("a stretched password").unwrap());
+    host.operate(Operation::invite_back(ann, "ijkl", until).unwrap());
+    host.ask(1, Operation::set_password("a stretched password").unwrap());
     assert_eq!(refused(host.add_device(3, "ann", "ijkl")), ErrorCode::WrongCode, "it is old");
     host.invite("two");
     host.login(4, "bob", Some("two")).unwrap();
-    host.operate(WriteOp::invite_back(ann, "efgh", until).unwrap());
+    host.operate(Operation::invite_back(ann, "efgh", until).unwrap());
     assert_eq!(refused(host.add_device(5, "bob", "efgh")), ErrorCode::WrongCode, "it is for one account");
 }
 
@@ -80,39 +83,38 @@ fn a_lockout_revokes_every_credential_of_an_account() {
     host.invite("one");
     let ann = host.login(1, "ann", Some("one")).unwrap().user;
     let until = Wall(host.wall.0 + MINUTE);
-    host.operate(WriteOp::invite_back(ann, "old link", until).unwrap());
+    host.operate(Operation::invite_back(ann, "old link", until).unwrap());
     for code in ["phone", "thief"] {
-        host.ask(1, WriteOp::offer_code(code, until).unwrap());
+        host.ask(1, Operation::offer_code(code, until).unwrap());
     }
     host.add_device(2, "ann", "phone").unwrap();
-    host.ask(2, WriteOp::set_password("a stretched password").unwrap());
-    let own = |host: &Host, who: u8, question| host.read(&Query { user: user(who), question });
+    host.ask(2, Operation::set_password("a stretched password").unwrap());
+    let own = |host: &Host, who: u8, question| host.read(&(user(who), question));
     let has_password = |host: &Host, who| {
-        let Answer::Text(text) = own(host, who, Question::Own(Setting::Password)).unwrap() else { panic!("no text") };
-        !text.is_empty()
+        own(host, who, Query::Record(Collection::Password, RecordKey::Own)).unwrap() != QueryResponse::Value(Value::Off)
     };
     assert!(has_password(&host, 2));
 
     host.suspend("ann", Value::On);
     host.write(Write::RaiseVersion(2));
-    let too_early = host.try_ask_by(operator_key(), "early", WriteOp::shut_out(ann).unwrap());
+    let too_early = host.try_ask_by(operator_key(), "early", Operation::lockout(ann).unwrap());
     assert_eq!(refused(too_early), ErrorCode::NeedsUpgrade, "an older process would ignore the lockout");
     host.write(Write::RaiseVersion(3));
-    host.operate(WriteOp::shut_out(ann).unwrap());
-    host.operate(WriteOp::invite_back(ann, "new link", until).unwrap());
+    host.operate(Operation::lockout(ann).unwrap());
+    host.operate(Operation::invite_back(ann, "new link", until).unwrap());
     host.suspend("ann", Value::Off);
     for key in [1, 2] {
-        assert_eq!(refused(host.try_ask(key, "post", WriteOp::post("x".parse().unwrap()))), ErrorCode::NotRegistered);
-        assert_eq!(own(&host, key, Question::WhoAmI).unwrap_err().code, ErrorCode::NotRegistered);
+        assert_eq!(refused(host.try_ask(key, "post", Operation::post("x".parse().unwrap()))), ErrorCode::NotRegistered);
+        assert_eq!(own(&host, key, Query::WhoAmI).unwrap_err().code, ErrorCode::NotRegistered);
     }
-    let by_password = WriteOp::add_device_by_password("ann", "a stretched password".parse().unwrap());
+    let by_password = Operation::add_device_by_password("ann", "a stretched password".parse().unwrap());
     assert_eq!(refused(host.try_ask(3, "password", by_password)), ErrorCode::WrongCode);
     for code in ["thief", "old link"] {
         assert_eq!(refused(host.add_device(4, "ann", code)), ErrorCode::WrongCode, "{code}");
     }
     assert_eq!(host.add_device(5, "ann", "new link").unwrap().user, ann);
     assert!(!has_password(&host, 5));
-    let Answer::Devices(devices) = own(&host, 5, Question::Devices).unwrap() else { panic!("no devices") };
+    let QueryResponse::Devices(devices) = own(&host, 5, Query::Devices).unwrap() else { panic!("no devices") };
     assert_eq!(devices.iter().map(|device| device.key).collect::<Vec<_>>(), [user(5)]);
 }
 
@@ -123,15 +125,15 @@ fn a_second_lockout_revokes_a_device_added_during_a_partition() {
     let mut b = Host::new("b", 5_000);
     b.pull(&a);
     a.write(Write::RaiseVersion(3));
-    a.operate(WriteOp::shut_out(user(1)).unwrap());
-    b.ask(1, WriteOp::offer_code("thief", Wall(b.wall.0 + MINUTE)).unwrap());
+    a.operate(Operation::lockout(user(1)).unwrap());
+    b.ask(1, Operation::offer_code("thief", Wall(b.wall.0 + MINUTE)).unwrap());
     b.add_device(9, "ann", "thief").unwrap();
     a.pull(&b);
     a.post(9, "still here");
-    a.operate(WriteOp::shut_out(user(1)).unwrap());
+    a.operate(Operation::lockout(user(1)).unwrap());
     b.pull(&a);
     for host in [&mut a, &mut b] {
-        let refusal = host.try_ask(9, "post", WriteOp::post("x".parse().unwrap()));
+        let refusal = host.try_ask(9, "post", Operation::post("x".parse().unwrap()));
         assert_eq!(refused(refusal), ErrorCode::NotRegistered);
     }
 }
@@ -155,12 +157,12 @@ fn a_stolen_process_key_gives_no_lasting_access_and_cannot_lock_operators_out() 
     let mut host = three_users();
     let code = "abcd-efgh";
     let never = Wall(u64::MAX);
-    host.operate(WriteOp::register("eve".parse().unwrap()));
-    host.operate(WriteOp::offer_code(code, never).unwrap());
-    let add = WriteOp::add_device("eve", code.parse().unwrap());
+    host.operate(Operation::register("eve".parse().unwrap()));
+    host.operate(Operation::offer_code(code, never).unwrap());
+    let add = Operation::add_device("eve", code.parse().unwrap());
     host.try_ask(9, add.fixed_id().unwrap().as_str(), add).unwrap();
-    host.operate(WriteOp::invite("late", never).unwrap());
-    let suspend = WriteOp::set_person(Setting::Suspend, "ann", Value::On);
+    host.operate(Operation::invite("late", never).unwrap());
+    let suspend = Operation::set_account(Collection::Suspend, "ann", Value::On);
     assert_eq!(refused(host.try_ask(9, "s", suspend)), ErrorCode::NotRegistered);
     host.suspend("eve", Value::On);
     host.suspend("bob", Value::On);

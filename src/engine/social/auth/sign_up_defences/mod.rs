@@ -5,7 +5,6 @@
 
 use std::net::IpAddr;
 
-use crate::replica::meta;
 use crate::social::auth::invites::{credential, last_lockout};
 use crate::social::auth::recovery;
 use crate::social::counts::Counter;
@@ -14,7 +13,6 @@ use crate::social::declaration::prelude::*;
 use crate::social::moderation::{self, roles};
 use crate::social::tables::names;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::record::operator_id;
@@ -22,7 +20,6 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::access::{EmailAddress, SignUp};
 use gaggle_protocol::model::users::entrance::{Addresses, Applicant, Decision, EmailBlock, EntranceQuery, IpBlock};
 use gaggle_protocol::order::Timestamp;
-use gaggle_protocol::rejection::needs_upgrade;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(
@@ -52,9 +49,6 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 pub(crate) fn read(view: View<'_>, caller: UserId, query: &EntranceQuery) -> Result<QueryResponse, Refusal> {
     if caller != operator_id() {
         return Err(Refusal::new(ErrorCode::NotOperator, "only operators may read the addresses of accounts"));
-    }
-    if meta::version(view.rows) < capability::ENTRANCE {
-        return Err(needs_upgrade());
     }
     Ok(QueryResponse::Value(match query {
         EntranceQuery::Addresses(users, now) => {

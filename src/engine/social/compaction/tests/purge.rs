@@ -57,6 +57,6 @@ fn a_retried_delete_has_its_text_although_another_log_is_purged_to_its_end() {
     let id = regret(&mut host);
     let request = run(&mut host, ANN, Operation::delete(id));
     let held = host.store_state().vector;
-    let viewer = Viewer::new(View::new(&host.rows, &held), user(ANN), Scope::All);
+    let viewer = Viewer::new(View::new(&host.rows, &held), user(ANN));
     assert_eq!(deleted::by_request(&viewer, &request).unwrap().text, "regret #regret");
 }

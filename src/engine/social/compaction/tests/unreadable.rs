@@ -64,8 +64,7 @@ fn a_deleted_account_leaves_only_its_name_and_hides_no_post_of_another() {
     let [mut host, mut away, _] = current();
     run(&mut host, BOB, Operation::follow("ann"));
     run(&mut host, BOB, Operation::unfollow("ann"));
-    let private =
-        gaggle_base::build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("for followers")) });
+    let private = NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("for followers")) };
     let private = PostId { author: user(ANN), request: run(&mut host, ANN, Operation::Post(private)) };
     request(&mut host, BOB, &"chosen".parse().unwrap(), mark(Collection::Bookmark, Value::On)).unwrap();
     for number in 0..=limits::COMPACTION_WRITES_MAX {
@@ -103,7 +102,7 @@ fn a_preview_ends_with_its_post_and_with_the_post_that_it_shows() {
         let shown = PostId { author: user(ANN), request: run(&mut host, ANN, post()) };
         let url = format!("https://site.test/@ann/{}", shown.slug());
         let own = PostId { author: user(BOB), request: run(&mut host, BOB, Operation::Post(NewPost::new(text(&url)))) };
-        let preview = gaggle_base::build!(LinkPreview { url, title: "regret".into(), ..LinkPreview::default() });
+        let preview = LinkPreview { url, title: "regret".into(), ..LinkPreview::default() };
         host.run_as_operator(Operation::set_post(Collection::LinkPreview, own.clone(), Value::of(&preview)));
         assert!(has_text_after(&mut host, 30));
 
@@ -198,8 +197,7 @@ fn a_remote_account_can_be_deleted_again_after_its_first_job_has_left() {
     let job = Job::new(Task::DeleteAccount(EVE.id()), host.wall);
     let key = RecordKey::Id(job.task.key());
     let store = Operation::set(Collection::Job, key.clone(), Value::of(&job));
-    let stored =
-        OperationRequest::from_parts(operator_key(), job.task.enqueue_id(), store, host.rules.clone(), Scope::All);
+    let stored = OperationRequest::from_parts(operator_key(), job.task.enqueue_id(), store, host.rules.clone());
     assert!(matches!(host.write(Write::Operation(stored)), WriteOutcome::Request(Ok(_))));
     host.wall.0 += 1_000_000;
     host.run_as_operator(Operation::set(Collection::Job, key, Value::Off));

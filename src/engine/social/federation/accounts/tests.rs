@@ -1,6 +1,6 @@
 //! Remote accounts expire unless something on this site refers to them, and their history shrinks.
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, lock, merge, reply, text};
 use crate::service::testing::federation::{
     DAY, EVE, FAY, NOW, Remote, arrive, connected, current, expire, expire_all, is_on, rows_of_version_11, size,
@@ -13,7 +13,6 @@ use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::Wall;
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{ActorDraft, FederationQuery, Received, Toggle};
 use gaggle_protocol::model::job::ScheduledPost;
@@ -22,7 +21,7 @@ use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::{Body, RemoteContent, RemoteProfile};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope};
+use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
 use gaggle_protocol::model::users::admin::{Classification, Report};
 use gaggle_protocol::model::users::personal::Note;
@@ -190,14 +189,13 @@ fn an_approved_follower_keeps_older_private_posts_when_the_history_shrinks() {
     let [.., follow] = toggles(&mut host);
     host.run(ANN, lock(Value::On));
     arrive(&mut host, &follow.0, "aA");
-    let post =
-        host.publish(ANN, build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("ours")) }));
+    let post = host.publish(ANN, NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("ours")) });
     arrive(&mut host, &follow.0, "bBc");
     host.run(ANN, Operation::approve_follower(FAY.handle()));
     arrive(&mut host, &follow.0, "def");
     expire_all(&mut host);
     assert_eq!(records::history(&host.rows, FAY.id(), follow.1, &follow.2).len(), 3);
-    let response = host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(FAY.id(), post)));
+    let response = host.evaluate(operator_id(), Query::Federation(FederationQuery::Post(FAY.id(), post)));
     assert!(matches!(response, Ok(QueryResponse::Posts { posts, .. }) if posts.len() == 1));
 }
 
@@ -205,7 +203,7 @@ fn an_approved_follower_keeps_older_private_posts_when_the_history_shrinks() {
 fn an_account_that_an_earlier_process_may_have_named_stays() {
     let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
     host.meet(Remote("gus"));
-    host.write(Write::RaiseVersion(limits::VERSION_12));
+    host.write(Write::RaiseVersion(12));
     host.meet(Remote("hal"));
     expire_all(&mut host);
     assert_eq!(["gus", "hal"].map(|name| is_known(&host, Remote(name))), [true, false]);

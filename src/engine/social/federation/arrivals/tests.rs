@@ -6,14 +6,13 @@
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
 
-use crate::service::commit::Write;
-use crate::service::log::read_log;
+use crate::service::Write;
+use crate::service::read_log;
 use crate::service::testing::club::{ANN, text};
 use crate::service::testing::federation::{EVE, FAY, HOUR, NOW, Remote, current, site};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
 use crate::social::tables::records;
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::collection::Collection;
@@ -71,8 +70,8 @@ struct World {
 impl World {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let mut first = site();
-        let poll = Some(Box::new(build!(Poll { multiple: true, ..Poll::new(&["yes".into(), "no".into()], 86_400) })));
-        let poll = first.publish(ANN, build!(NewPost { poll, ..NewPost::new(text("well?")) }));
+        let poll = Some(Box::new(Poll { multiple: true, ..Poll::new(&["yes".into(), "no".into()], 86_400) }));
+        let poll = first.publish(ANN, NewPost { poll, ..NewPost::new(text("well?")) });
         let mut hosts = Vec::from(["b", "c"].map(|name| current(name, Some(&first))));
         hosts.push(first);
         let random = ChaCha8Rng::seed_from_u64(seed);

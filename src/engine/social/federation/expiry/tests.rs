@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use crate::dispatch::admission::OperationRequest;
 use crate::replica::commit::Commit;
 use crate::replica::rows::{Rows, Table};
-use crate::service::commit::Write;
-use crate::service::snapshot;
+use crate::service;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, reply, text};
 use crate::service::testing::federation::{
     DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, expire_all, expire_before,
@@ -19,8 +19,8 @@ use crate::service::testing::salvage::{rows_of, salvage};
 use crate::social::counts;
 use crate::social::tables::remote;
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::federation::{Arrival, Received, RemoteDraft, Toggle};
@@ -32,7 +32,7 @@ use gaggle_protocol::model::posts::preview::LinkPreview;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
 use gaggle_protocol::model::remote::{RemoteContent, RemoteState, RemoteTally};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, Timeline};
+use gaggle_protocol::model::requests::query::Timeline;
 
 #[test]
 fn only_remote_posts_that_concern_nobody_here_expire() {
@@ -210,7 +210,7 @@ fn a_post_with_the_sequence_number_of_an_expired_one_stays() {
         }
         reverted.wall.0 += 1_000;
         reverted.store(EVE, "mention", |draft| draft.mentions = vec![user(ANN)]);
-        host.write(Write::Repair(snapshot::read_chunk(&reverted.rows, &[], usize::MAX).bytes));
+        host.write(Write::Repair(service::read_chunk(&reverted.rows, &[], usize::MAX).bytes));
         for path in ["later", "latest"] {
             host.store(EVE, path, |_| {});
             expire(&mut host);
@@ -226,7 +226,7 @@ fn nothing_is_erased_before_all_processes_understand_it() {
     expire(&mut host);
     assert_eq!(host.sees(CAT, Timeline::Remote), ["edited", "long"]);
     let mut replica = Host { rows: host.rows.clone(), ..Host::new("b", NOW) };
-    host.write(Write::RaiseVersion(limits::VERSION_12));
+    host.write(Write::RaiseVersion(12));
     expire(&mut host);
     replica.pull(&host);
     for one in [&host, &replica] {
@@ -301,15 +301,9 @@ fn counts_stamps_and_previews_expire_with_their_posts() {
         let op = Operation::set_post(
             Collection::LinkPreview,
             post.clone(),
-            Value::of(&build!(LinkPreview { url: link, ..LinkPreview::default() })),
+            Value::of(&LinkPreview { url: link, ..LinkPreview::default() }),
         );
-        host.write(Write::Operation(OperationRequest::from_parts(
-            operator_key(),
-            id,
-            op,
-            host.rules.clone(),
-            Scope::All,
-        )));
+        host.write(Write::Operation(OperationRequest::from_parts(operator_key(), id, op, host.rules.clone())));
         let details = host.view(ANN, &post).unwrap().details;
         assert_eq!((details.likes, details.preview.is_some()), (3, true));
         (0..5).for_each(|_| expire(&mut host));

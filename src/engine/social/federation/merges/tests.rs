@@ -15,7 +15,6 @@ use gaggle_protocol::model::numbered::{key, member_key};
 use gaggle_protocol::model::record::{RecordKey, Value, key_of};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::account::FollowState;
 use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
@@ -159,7 +158,7 @@ fn the_approval_of_an_ended_follow_does_not_cover_the_next_request() {
     assert_eq!(state(&first), FollowState::Requested);
     first.receive(GIL, Received::Accept(user(ANN)));
     assert_eq!(state(&first), FollowState::Following);
-    assert!(Viewer::new(View::of_all(&first.rows), user(ANN), Scope::All).preferences.is_member(1, GIL.id()));
+    assert!(Viewer::new(View::of_all(&first.rows), user(ANN)).preferences.is_member(1, GIL.id()));
 }
 
 /// The other Gaggle takes its repeat for approved, because it has not got the `Reject` yet.

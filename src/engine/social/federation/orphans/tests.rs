@@ -4,7 +4,6 @@ use crate::service::testing::club::{ANN, merge, text};
 use crate::service::testing::federation::{BASE, EVE, FAY, HOUR, Remote, connected, current, upgraded};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
-use gaggle_base::build;
 use gaggle_protocol::model::federation::post_uri;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::key_of;
@@ -59,7 +58,7 @@ fn a_reply_keeps_the_parent_that_only_the_host_with_its_edit_had() {
 #[test]
 fn only_its_audience_joins_a_local_post() {
     let [mut one, mut other] = two_hosts();
-    let root = one.publish(ANN, build!(NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("hi")) }));
+    let root = one.publish(ANN, NewPost { visibility: Some(Visibility::Private), ..NewPost::new(text("hi")) });
     let replies = [EVE, FAY].map(|author| orphan(&mut other, author, "reply", &post_uri(BASE, &root)));
     other.pull(&one);
     assert_eq!(replies.map(|reply| parent(&other, &reply)), [Some(root), None]);

@@ -22,7 +22,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::Forward;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
-use gaggle_protocol::model::requests::query::Scope;
 
 /// The account in whose name a new activity is forwarded. `None` if it has been queued before, or nobody would get it.
 pub(crate) fn signer(view: View<'_>, forward: &Forward) -> Option<UserId> {
@@ -60,8 +59,7 @@ fn is_in_effect(view: View<'_>, Forward { post, is_delete, updated }: &Forward) 
         return posts::request(view.rows, post).is_some_and(|row| row.is_deleted() && !row.entries.is_empty());
     }
     let stored = remote::federated(view.rows, post).and_then(|federated| federated.remote);
-    stored.is_some_and(|stored| stored.updated == *updated)
-        && Viewer::new(view, UserId::NOBODY, Scope::Unrestricted).check_readable(post).is_ok()
+    stored.is_some_and(|stored| stored.updated == *updated) && Viewer::anonymous(view).check_readable(post).is_ok()
 }
 
 /// The author of the public parent of a reply, unless the reply is held back from that author.
@@ -76,7 +74,7 @@ fn host_of_reply(view: View<'_>, forward: &Forward) -> Option<UserId> {
     if forward.is_delete {
         return Some(parent.author);
     }
-    let viewer = Viewer::new(view, parent.author, Scope::All);
+    let viewer = Viewer::new(view, parent.author);
     let reply = Reader::new(&viewer, Filter::Nothing).read(&view.post(&forward.post)?)?;
     reach::delivers(&viewer, reply.timestamp, &reply.details).then_some(parent.author)
 }

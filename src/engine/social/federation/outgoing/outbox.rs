@@ -24,7 +24,6 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::{names, records, remote};
 use crate::social::viewer::consent;
-use gaggle_base::capability;
 use gaggle_base::id::{EntryId, RequestId, UserId, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall, micros};
@@ -36,7 +35,6 @@ use gaggle_protocol::model::posts::post::{Extent, Post, PostId, Revision, Visibi
 use gaggle_protocol::model::record::{Record, RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::remote::Migration;
 use gaggle_protocol::model::users::admin::Report;
-use gaggle_protocol::unknown_variant;
 
 /// An entry that takes longer to arrive suggests that replication was interrupted.
 const REPLICATION_DELAY: Duration = Duration::from_secs(1);
@@ -77,7 +75,6 @@ pub(crate) fn activities(cx: Context<'_>, owner: UserId, id: &RequestId, payload
             of_record(cx, owner, record)
         }
         Payload::Record(_) | Payload::Register(_) | Payload::Trim(_) => Vec::new(),
-        _ => unknown_variant(),
     }
 }
 
@@ -88,7 +85,7 @@ pub(crate) fn record(entry: EntryId, at: Hlc, index: u32, outgoing: &Outgoing) -
     key.0[..8].copy_from_slice(&at.0.to_be_bytes());
     key.0[8..12].copy_from_slice(&index.to_be_bytes());
     let key = outgoing.own_key().unwrap_or(key);
-    let record = Record::from_parts(Collection::Outbox, RecordKey::Id(key), Value::of(outgoing));
+    let record = Record { collection: Collection::Outbox, key: RecordKey::Id(key), value: Value::of(outgoing) };
     (request_age::timed(outgoing.written, key_of(key.0)), Payload::Record(record))
 }
 
@@ -144,16 +141,14 @@ fn about(cx: Context<'_>, actor: UserId, post: &Post, activity: Activity) -> Opt
             authors.chain(federated.mentions.iter().copied()).chain(earlier).collect()
         }
     };
-    let visibility = (matches!(activity, Activity::Delete(_)) && cx.version >= capability::FULL_FEDERATION)
-        .then(|| post.visibility());
+    let visibility = matches!(activity, Activity::Delete(_)).then(|| post.visibility());
     let outgoing = Outgoing { visibility, ..new(cx, actor, activity, to) };
     if post.visibility() == Visibility::Direct { addressed(outgoing) } else { broadcast(cx, outgoing) }
 }
 
 /// The activities with which a post first leaves the site.
 fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
-    let may_ask =
-        cx.version >= capability::FULL_FEDERATION && post.extension.federated.is_some() && !post.extension.is_remote();
+    let may_ask = post.extension.federated.is_some() && !post.extension.is_remote();
     let quoted =
         post.extension.quote.as_ref().filter(|quoted| may_ask && consent::takes_quote_requests(cx.rows, quoted));
     let request =
@@ -167,7 +162,7 @@ fn publication(cx: Context<'_>, id: &PostId, post: &Post) -> Vec<Outgoing> {
 /// The update of a poll's counts at the end of the current period, unless an earlier vote has caused it.
 fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
     let shows_counts = |post: &Post| post.extension.poll.as_ref().is_some_and(|poll| !poll.hide_totals);
-    let post = stored(cx.rows, id).filter(|post| shows_counts(post) && cx.version >= capability::FULL_FEDERATION)?;
+    let post = stored(cx.rows, id).filter(shows_counts)?;
     let written = Wall((cx.wall.0 + 1).next_multiple_of(micros(limits::POLL_UPDATE_PERIOD)));
     let outgoing = Outgoing { written, ..about(cx, id.author, &post, Activity::PollCounts(id.clone()))? };
     records::last(cx.rows, operator_id(), Collection::Outbox, &RecordKey::Id(outgoing.own_key()?))
@@ -177,7 +172,7 @@ fn poll_counts(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
 
 /// The deletion of a quote's stamp.
 fn revocation(cx: Context<'_>, id: &PostId) -> Option<Outgoing> {
-    let post = stored(cx.rows, id).filter(|_| cx.version >= capability::FULL_FEDERATION)?;
+    let post = stored(cx.rows, id)?;
     let activity = Activity::RevokeQuote(id.clone());
     if post.extension.is_remote() {
         broadcast(cx, new(cx, cx.user, activity, [id.author]))
@@ -204,14 +199,13 @@ fn withdrawn(cx: Context<'_>, record: &Record) -> Option<Outgoing> {
     let post = cx.view().value(cx.user, record.collection, &record.key).get::<ScheduledPost>()?.post;
     let others = post.reply_to.iter().chain(&post.quote).map(|other| other.author);
     let outgoing = new(cx, cx.user, Activity::Delete(id), others.chain(federated::mentioned_by(cx.rows, &post)));
-    let visibility = (cx.version >= capability::FULL_FEDERATION).then(|| post.visibility.unwrap_or(Visibility::Direct));
+    let visibility = Some(post.visibility.unwrap_or(Visibility::Direct));
     let outgoing = Outgoing { visibility, ..outgoing };
     match post.visibility {
         _ if post.extent() == Extent::Members => None,
         // Without a visibility, it replies to a restricted post.
         Some(Visibility::Direct) | None => addressed(outgoing),
         Some(Visibility::Public | Visibility::Unlisted | Visibility::Private) => broadcast(cx, outgoing),
-        _ => unknown_variant(),
     }
 }
 
@@ -356,6 +350,10 @@ pub(crate) fn queue_profile(commit: &mut Commit<'_, Payload>, user: UserId) -> R
 
 /// Queues a correction that no request has caused.
 pub(crate) fn queue(commit: &mut Commit<'_, Payload>, outgoing: &Outgoing) -> Result<(), EntryError> {
-    let record = Record::from_parts(Collection::Outbox, RecordKey::Id(outgoing.repair_key()), Value::of(outgoing));
+    let record = Record {
+        collection: Collection::Outbox,
+        key: RecordKey::Id(outgoing.repair_key()),
+        value: Value::of(outgoing),
+    };
     corrections::write(commit, operator_id(), record).map(drop)
 }

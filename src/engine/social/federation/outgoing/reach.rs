@@ -51,7 +51,6 @@ use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::relay::{Relay, RelayState};
 use gaggle_protocol::model::remote::remote_id;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::users::sanction;
 
 const SCANNED: usize = limits::FEDERATION_ACCOUNTS_SCANNED;
@@ -325,7 +324,7 @@ fn may_get(
     is_active: impl Fn() -> bool,
 ) -> bool {
     let rows = view.rows;
-    let viewer = Viewer::new(view, user, Scope::All);
+    let viewer = Viewer::new(view, user);
     match activity {
         Activity::Create(post)
         | Activity::Update(post)
@@ -400,6 +399,9 @@ pub(crate) fn former_follower(rows: &dyn Rows, owner: UserId, record: &Record, n
     };
     let is_ending = names::is_remote(rows, owner) && Follows::new(View::of_all(rows)).is_following(owner, *followee);
     is_ending.then(|| {
-        (*followee, Record::from_parts(Collection::FormerFollower, RecordKey::Account(owner), Value::of(&now)))
+        (
+            *followee,
+            Record { collection: Collection::FormerFollower, key: RecordKey::Account(owner), value: Value::of(&now) },
+        )
     })
 }

@@ -19,14 +19,13 @@ use crate::social::tables::view::View;
 use crate::social::tables::{names, posts, records, remote};
 use crate::social::{graph, moderation};
 use gaggle_base::id::UserId;
+use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall};
-use gaggle_base::{capability, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Outgoing, Toggle};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
-use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
-use gaggle_protocol::model::users::sanction::Step;
+use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
 
 /// How long a suspended account's follows can be restored at most.
 pub(crate) const GRACE: Duration = DAY;
@@ -59,15 +58,6 @@ pub(crate) fn overdue(view: View<'_>, user: UserId, at: Hlc) -> Vec<Rejection> {
 
 /// The follows that must end before an entry, which has these activities.
 pub(crate) fn before(cx: Context<'_>, entry: &Entry, activities: &[Outgoing]) -> Vec<Rejection> {
-    // An older host would send a followers-only post without a check.
-    if let Payload::Record(Record { collection: Collection::Suspend, key: RecordKey::Account(user), value, .. }) =
-        &entry.payload
-        && (cx.version < capability::SANCTION_CAUSES && cx.user != *user && !cx.is_import())
-        && matches!(Step::of(cx.id, *value == Value::On), Step::Impose(source) if source.is_staff())
-        && names::is_remote(cx.rows, *user)
-    {
-        return follows_of(cx.view(), *user);
-    }
     let is_private = |Outgoing { activity, to_followers, .. }: &&Outgoing| match (activity, &entry.payload) {
         (Activity::Create(_), Payload::Post(post)) => post.visibility() == Visibility::Private,
         (Activity::Create(post) | Activity::Update(post) | Activity::Toggle(_, Toggle::Boost(post)), _) => {

@@ -10,7 +10,7 @@ use crate::social::tables::follows::Follows;
 use crate::social::tables::view::View;
 use crate::social::tables::{records, remote};
 use gaggle_base::error::ErrorCode;
-use gaggle_base::{build, limits};
+use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Activity, Received, Toggle};
 use gaggle_protocol::model::posts::poll::Poll;
@@ -105,8 +105,8 @@ fn a_removed_follower_stays_removed_when_an_undo_is_explained() {
 #[test]
 fn the_choices_of_a_vote_count_from_both_sides_of_a_partition() {
     let mut host = connected();
-    let poll = build!(Poll { multiple: true, ..Poll::new(&["a", "b", "c"].map(String::from), 600) });
-    let post = host.publish(ANN, build!(NewPost { poll: Some(Box::new(poll)), ..NewPost::new(text("which?")) }));
+    let poll = Poll { multiple: true, ..Poll::new(&["a", "b", "c"].map(String::from), 600) };
+    let post = host.publish(ANN, NewPost { poll: Some(Box::new(poll)), ..NewPost::new(text("which?")) });
     let mut other = current("b", Some(&host));
     for (host, option) in [(&mut host, "a"), (&mut other, "c")] {
         host.receive(FAY, Received::Vote(FAY.url(option), post.clone(), option.into()));

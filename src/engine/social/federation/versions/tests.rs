@@ -1,10 +1,10 @@
 //! The versions of one remote post, at one host and at two that do not know that they are apart.
 
-use crate::service::commit::Write;
+use crate::replica::trim::RetentionLimits;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, merge, text};
 use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, expire_all, size, upgraded};
 use crate::service::testing::host::{Host, user};
-use crate::service::trim::RetentionLimits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Arrival, Received, RemoteDraft, remote_post_id};
@@ -13,7 +13,7 @@ use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, key_of};
 use gaggle_protocol::model::remote::{RemoteContent, RemoteMedia, RemoteState, RemoteTally};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{StreamKind, Timeline};
 use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// A version of Eve's post on its way.
@@ -134,7 +134,7 @@ fn a_post_that_arrives_edited_is_one_version_and_one_event() {
         version.arrive(&mut host);
         assert_eq!(history(&host), ["a"]);
         assert_eq!(host.view(ANN, &post()).unwrap().edited_at(), updated);
-        let events = host.events(ANN, Scope::All, StreamKind::By(EVE.handle()), &since);
+        let events = host.events(ANN, StreamKind::By(EVE.handle()), &since);
         assert!(matches!(events[..], [StreamEvent::Post(_)]), "{events:?}");
     }
 }

@@ -9,14 +9,11 @@ pub(crate) mod step;
 #[cfg(test)]
 mod tests;
 
-use crate::replica::meta;
 use crate::replica::rows::Walk;
 use crate::social::dates;
 use crate::social::declaration::prelude::*;
 use crate::social::tables::journal;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
-use gaggle_base::error::Reason;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::job::{Job, Task};
@@ -85,15 +82,9 @@ pub(crate) fn jobs(view: View<'_>) -> Vec<Job> {
     unfinished.map(|state| Job::new(Task::Bulk(state.id), dates::of(view.rows, state.decided()))).collect()
 }
 
-/// Rejects a query that the cluster is too old for.
-pub(crate) fn check_version(view: View<'_>) -> Result<(), Refusal> {
-    if meta::version(view.rows) < capability::BULK_ACTIONS { Err(Reason::OldCluster.into()) } else { Ok(()) }
-}
-
 /// An action, and the time at which it was ordered.
-pub(crate) fn read(view: View<'_>, id: UserId) -> Result<Option<(Hlc, BulkView)>, Refusal> {
-    check_version(view)?;
-    Ok(State::load(view, id).map(|state| (state.ordered, state.into_view(view))))
+pub(crate) fn read(view: View<'_>, id: UserId) -> Option<(Hlc, BulkView)> {
+    State::load(view, id).map(|state| (state.ordered, state.into_view(view)))
 }
 
 /// One page of the actions, or of those with a subject.

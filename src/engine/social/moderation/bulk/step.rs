@@ -109,13 +109,13 @@ impl Part<'_> {
         // With a time in its id, a restored password or address needs no cutoff of its own later.
         let is_secret = self.state.action.order.measure == Measure::Reject && self.pass == Pass::Undo;
         let id = if is_secret { step_id(self.command, &label) } else { self.pass.request_id(self.state.id, &label) };
-        self.writes.push(Write { owner, id, record: Record::from_parts(collection, key, value) });
+        self.writes.push(Write { owner, id, record: Record { collection, key, value } });
     }
 
     fn progress(&mut self, key: UserId, position: u32) {
         let key = RecordKey::Id(key);
         let label = [&key.subject(Collection::BulkProgress)[..], &position.to_be_bytes()].concat();
-        let record = Record::from_parts(Collection::BulkProgress, key, Value::of(&position));
+        let record = Record { collection: Collection::BulkProgress, key, value: Value::of(&position) };
         self.writes.push(Write { owner: operator_id(), id: self.pass.request_id(self.state.id, &label), record });
     }
 
@@ -176,7 +176,7 @@ impl Part<'_> {
             self.writes.push(Write {
                 owner: operator_id(),
                 id,
-                record: Record::from_parts(collection, key.clone(), value),
+                record: Record { collection, key: key.clone(), value },
             });
         }
     }

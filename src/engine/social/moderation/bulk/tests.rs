@@ -1,13 +1,12 @@
 //! Bulk actions beside other decisions, after the death of a host, and across a partition.
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, merge};
 use crate::service::testing::federation::{EVE, FAY, Remote, connected_at_13, current};
 use crate::service::testing::host::{Host, user};
 use crate::social::moderation;
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::Task;
 use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
@@ -18,7 +17,7 @@ use gaggle_protocol::model::users::sanction::{Source, Step};
 
 fn site() -> Host {
     let mut host = connected_at_13();
-    host.write(Write::RaiseVersion(limits::VERSION_15));
+    host.write(Write::RaiseVersion(15));
     host
 }
 
@@ -57,7 +56,7 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
     }));
     let id = first.order_bulk(None, Measure::Suspend, &accounts);
     step(&mut first, id);
-    second.write(Write::RaiseVersion(limits::VERSION_15));
+    second.write(Write::RaiseVersion(15));
     second.pull(&first);
     assert_eq!(suspended(&second, &accounts).len(), 100);
     ([first, second], id, accounts)

@@ -8,7 +8,6 @@
 
 use crate::replica::meta;
 use crate::replica::rows::{Rows, RowsMut, Table, decode, encode};
-use gaggle_base::capability;
 use gaggle_base::time::{Hlc, Wall};
 
 /// The key of the note in Meta. Raise its number whenever a post may get other features than before.
@@ -21,8 +20,8 @@ pub(super) fn since(rows: &dyn Rows) -> Hlc {
 
 /// Writes the note before the first commit, and corrects one from a clock that was ahead. `wall` is the earliest time
 /// that an entry of the commit may get.
-pub(crate) fn begin(rows: &mut dyn RowsMut, version: u16, wall: Wall) {
-    if version >= capability::WAVES && Hlc::at(wall) < since(rows) {
+pub(crate) fn begin(rows: &mut dyn RowsMut, wall: Wall) {
+    if Hlc::at(wall) < since(rows) {
         let next = Hlc::at(wall).max(Hlc(meta::newest_timestamp(rows).0.saturating_add(1)));
         if next < since(rows) {
             rows.put(Table::Meta, SINCE, &encode(&next));

@@ -6,11 +6,10 @@ use crate::replica::{entry, meta};
 use crate::social::moderation::newcomers::Newcomers;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::view::View;
-use gaggle_base::capability;
 use gaggle_base::id::Seq;
 use gaggle_base::time::{Wall, micros};
 use gaggle_protocol::model::payload::Payload;
-use gaggle_protocol::model::users::wave::{Candidate, Contact, Cursor, FeatureKind, Scan};
+use gaggle_protocol::model::users::wave::{Contact, Cursor, Scan};
 
 /// The entries of one scan. Their contacts fit in a response.
 const ENTRIES_MAX: usize = 1_000;
@@ -56,19 +55,6 @@ pub(crate) fn read(view: View<'_>, cursor: &Cursor, now: Wall) -> Scan {
             contacts.retain(|one| !recorded.contains(&(one.at, one.author)));
         }
         scan.waves.extend(group.waves.iter().map(|wave| (*wave, group.is_dismissed())));
-    }
-    if meta::version(view.rows) < capability::WAVE_ORIGINS {
-        for Contact { at, author, date, is_remote, features, .. } in &mut contacts {
-            let text = features.iter().find(|feature| feature.kind == FeatureKind::Text);
-            scan.candidates.extend(text.map(|text| Candidate {
-                at: *at,
-                author: *author,
-                date: *date,
-                sketch: text.sketch,
-            }));
-            // Older hosts cannot store a wave with that field.
-            *is_remote = false;
-        }
     }
     Scan { contacts: Some(contacts), shared: Some(shared), ..scan }
 }

@@ -2,9 +2,9 @@
 
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::dispatch::query::QueryRequest;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, club, new_post, upgraded};
 use crate::service::testing::host::{Host, key};
+use crate::service::{Write, WriteOutcome};
 use crate::social::context::{AdmissionRules, Source};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
@@ -21,7 +21,7 @@ fn hosts() -> [Host; 3] {
     let mut first = club();
     let mut others = [("b", 30_000), ("c", 20_000)].map(|(name, wall)| upgraded(name, wall));
     for host in others.iter_mut().chain([&mut first]) {
-        host.write(Write::RaiseVersion(gaggle_base::limits::VERSION_13));
+        host.write(Write::RaiseVersion(13));
     }
     others.iter_mut().for_each(|other| other.pull(&first));
     first.wall = Wall(40_000);

@@ -23,7 +23,6 @@ use gaggle_protocol::model::job::{Job, Task};
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
-use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::auto_delete::{AutoDeleteQuery, Expired, Policy};
 
@@ -114,7 +113,7 @@ fn expired(view: View<'_>, user: UserId, from: Hlc, now: Wall) -> Expired {
 /// What a policy removes at the time `now`, among the next posts and boosts.
 fn select(view: View<'_>, user: UserId, from: Hlc, policy: &Policy, now: Wall) -> Expired {
     let cutoff = Wall(now.0.saturating_sub(micros(DAY).saturating_mul(policy.days.into())));
-    let viewer = Viewer::new(view, user, Scope::All);
+    let viewer = Viewer::new(view, user);
     let mut calendar = calendar::load(view.rows);
     // A clock that was behind has made posts look old.
     calendar.0.retain(|correction| correction.is_retroactive);

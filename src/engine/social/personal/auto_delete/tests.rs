@@ -2,11 +2,10 @@
 
 use super::{clocks, expired, job, policy};
 use crate::replica::log;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, club, mark, new_post};
 use crate::service::testing::host::{Host, user};
 use crate::social::tables::view::View;
-use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::Visibility;
@@ -17,7 +16,7 @@ use gaggle_protocol::model::users::auto_delete::{Expired, Policy};
 /// Ann deletes her posts after a week.
 fn with_policy() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(limits::VERSION_14));
+    host.write(Write::RaiseVersion(14));
     let policy = Policy { days: 7, keep: Vec::new(), min_likes: None, min_boosts: None, saved: host.wall, delay: None };
     host.run(ANN, Operation::set_own(Collection::AutoDelete, Value::of(&policy)));
     host

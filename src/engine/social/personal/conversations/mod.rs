@@ -15,7 +15,6 @@ use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -68,7 +67,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
         let id = id.filter(|id| !seen.contains(id) && (is_notice || reader.has(&item)) && seen.insert(*id));
         found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
         if scanned == limits::ANSWER_EFFECTS_MAX {
-            return QueryResponse::new_conversations(found, Some(item.timestamp.hlc));
+            return QueryResponse::Conversations { found, next: Some(item.timestamp.hlc) };
         }
         // With few but long conversations, loading all of them is cheaper than scanning on.
         match all.as_mut().filter(|_| scanned % ROWS_PER_CONVERSATION == 0).map(Iterator::next) {
@@ -83,13 +82,13 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
             None => {}
         }
     }
-    QueryResponse::new_conversations(found, None)
+    QueryResponse::Conversations { found, next: None }
 }
 
 /// One conversation of the viewer, or none.
 pub(crate) fn one(viewer: &Viewer<'_>, id: ConversationId) -> QueryResponse {
     let found = load(&mut Reader::new(viewer, Filter::Messages), id).into_iter().collect();
-    QueryResponse::new_conversations(found, None)
+    QueryResponse::Conversations { found, next: None }
 }
 
 /// A conversation, unless the viewer sees none of its messages or has removed it since the last one.
@@ -99,7 +98,7 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let viewer = reader.viewer;
     // All messages have the same participants, so the scan stops at the first message if the viewer is not among them.
     // Exclusions differ between messages, and are ignored for this check.
-    let participants = |restriction: Restriction| build!(Restriction { exclusions: None, ..restriction });
+    let participants = |restriction: Restriction| Restriction { exclusions: None, ..restriction };
     let mut messages = Merged::new(view, &[Source::all(Topic::Conversation(id))], None)
         .take_while(|item| viewer.may_know(item.user, Post::restriction_in(&item.subject).map(participants).as_ref()));
     let last = messages.find_map(|item| reader.read(&item))?;
@@ -118,11 +117,11 @@ fn load(reader: &mut Reader<'_>, id: ConversationId) -> Option<Conversation> {
     let earlier = messages.take(HIDDEN_MESSAGES_MAX).filter_map(|item| reader.read(&item));
     let has_news = is_unread(&last) && (!is_hidden(&last) || earlier.take_while(is_unread).any(|one| !is_hidden(&one)));
     let unread = is_marked || lacks_late(read) || has_news;
-    (lacks_last(removed) || lacks_late(removed)).then_some(build!(Conversation {
+    (lacks_last(removed) || lacks_late(removed)).then_some(Conversation {
         unread,
         moved,
         ..Conversation::from_parts(id, last)
-    }))
+    })
 }
 
 fn move_to_top(owner: UserId, record: &Record) -> Vec<Topic> {

@@ -1,7 +1,6 @@
 //! The job that ends the follows between a user and a server that the user blocks.
 
 use crate::social::dates;
-use crate::social::moderation::bulk;
 use crate::social::tables::remote;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::schema::Entry;
@@ -21,7 +20,6 @@ const CUTS_MAX: usize = 256;
 pub(crate) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
     let Payload::Record(record) = &entry.payload else { return None };
     let domain = (record.collection == Collection::DomainBlock).then(|| record.value.get())??;
-    bulk::check_version(view).ok()?;
     Some(Job::new(Task::BlockDomain(entry.user, domain, entry.hlc), dates::of(view.rows, entry.hlc)))
 }
 
@@ -30,7 +28,6 @@ pub(crate) fn cuts(view: View<'_>, caller: UserId, owner: UserId, domain: &str) 
     if caller != operator_id() {
         return Err(Refusal::new(ErrorCode::NotOperator, "only processes of the cluster may run jobs"));
     }
-    bulk::check_version(view)?;
     if remote::value(view.rows, owner, Collection::DomainBlock, &RecordKey::Id(key_of(domain))) == Value::Off {
         return Ok(Vec::new());
     }

@@ -1,18 +1,17 @@
 //! Ann blocks the server of Eve, who follows her. Fay is at another server.
 
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, new_post};
 use crate::service::testing::federation::{EVE, FAY, connected, current};
 use crate::service::testing::host::{Host, user};
 use gaggle_base::error::ErrorCode;
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{Received, Toggle};
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{RecordKey, Value, key_of, operator_id};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{StreamKind, Timeline};
 
 fn set(value: Value) -> Operation {
     Operation::set(Collection::DomainBlock, RecordKey::Id(key_of("eve.example")), value)
@@ -20,7 +19,7 @@ fn set(value: Value) -> Operation {
 
 fn blocked() -> Host {
     let mut host = connected();
-    host.write(Write::RaiseVersion(limits::VERSION_13));
+    host.write(Write::RaiseVersion(13));
     host.run(ANN, set(Value::of(&"eve.example")));
     host
 }
@@ -37,7 +36,7 @@ fn it_hides_posts_and_notifications_from_its_owner_until_it_is_lifted() {
     assert_eq!(authors(&host, ANN), [FAY.handle()]);
     assert_eq!(authors(&host, BOB), [EVE.handle(), FAY.handle()]);
     assert_eq!(Vec::from_iter(host.notifiers(ANN).into_iter().map(|(_, by)| by)), [FAY.handle()]);
-    assert_eq!(host.events(ANN, Scope::All, StreamKind::Notifications, &since).len(), 1);
+    assert_eq!(host.events(ANN, StreamKind::Notifications, &since).len(), 1);
 
     let mut replica = current("b", None);
     replica.pull(&host);
@@ -61,7 +60,7 @@ fn a_follower_who_is_not_removed_yet_gets_no_private_post() {
     let mut host = blocked();
     let post = host.publish(ANN, new_post(Visibility::Private, "secret"));
     let fetch = gaggle_protocol::reads::federation::post(EVE.id(), post.clone());
-    assert_eq!((fetch.decode)(host.evaluate(operator_id(), Scope::All, fetch.query).unwrap()), Some(None));
+    assert_eq!((fetch.decode)(host.evaluate(operator_id(), fetch.query).unwrap()), Some(None));
     let like = Action::Receive(Received::Toggle(EVE.url("like"), Toggle::Like(post)));
     assert_eq!(host.perform(EVE.key(), like).unwrap_err().code, ErrorCode::Blocked);
     assert_eq!(Vec::from_iter(host.drain().into_iter().flat_map(|(_, inboxes)| inboxes)), [""; 0]);

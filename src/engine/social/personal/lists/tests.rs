@@ -7,7 +7,7 @@ use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, StreamKind};
+use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::model::requests::response::StreamEvent;
 use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
@@ -22,6 +22,6 @@ fn the_stream_of_a_list_reports_an_undone_boost() {
     let boost = host.try_run(BOB, mark(Collection::Boost, &post)).unwrap();
     let since = host.store_state().vector;
     host.run(BOB, Operation::set_post(Collection::Boost, post, Value::Off));
-    let gone = StreamEvent::new_gone(boost.hlc, host.store_state().vector);
-    assert_eq!(host.events(DAN, Scope::All, StreamKind::List(1), &since), [gone]);
+    let gone = StreamEvent::Gone { created: boost.hlc, cursor: host.store_state().vector };
+    assert_eq!(host.events(DAN, StreamKind::List(1), &since), [gone]);
 }

@@ -1,15 +1,13 @@
 //! Long posts: their gate, their history, and what older clients get.
 
 use crate::replica::rows::Table;
-use crate::service::commit::Write;
-use crate::service::testing::club::{ANN, BOB, club, merge, page, replica_of, text};
+use crate::service::Write;
+use crate::service::testing::club::{ANN, club, merge, replica_of, text};
 use crate::service::testing::host::Host;
-use gaggle_base::id::{PostText, SessionToken};
+use gaggle_base::id::PostText;
 use gaggle_base::limits;
 use gaggle_protocol::model::posts::post::NewPost;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Timeline;
-use gaggle_protocol::wire::client::{RequestBody, Response, ServerFrame};
 
 fn long(letter: &str, count: usize) -> PostText {
     PostText::stored(letter.repeat(count)).unwrap()
@@ -24,8 +22,8 @@ fn roomy(mut host: Host, version: u16) -> Host {
 
 #[test]
 fn a_long_post_waits_for_version_16() {
-    let mut host = roomy(club(), limits::VERSION_15);
-    for (version, is_accepted) in [(limits::VERSION_15, false), (limits::VERSION_16, true)] {
+    let mut host = roomy(club(), 15);
+    for (version, is_accepted) in [(15, false), (16, true)] {
         host.write(Write::RaiseVersion(version));
         assert_eq!(host.try_run(ANN, Operation::post(long("雁", 10_000))).is_ok(), is_accepted);
     }
@@ -34,9 +32,9 @@ fn a_long_post_waits_for_version_16() {
 
 #[test]
 fn a_delete_erases_a_long_edit_that_it_did_not_know() {
-    let mut one = roomy(club(), limits::VERSION_16);
+    let mut one = roomy(club(), 16);
     let post = one.publish(ANN, NewPost::new(long("x", 10_000)));
-    let mut other = roomy(replica_of(&one), limits::VERSION_16);
+    let mut other = roomy(replica_of(&one), 16);
     other.run(ANN, Operation::edit(post.clone(), long("x", 9_000)));
     one.run(ANN, Operation::delete(post));
     merge(&mut one, &mut other);
@@ -48,26 +46,11 @@ fn a_delete_erases_a_long_edit_that_it_did_not_know() {
 
 #[test]
 fn the_edits_of_a_post_stay_within_a_frame() {
-    let mut host = roomy(club(), limits::VERSION_16);
-    for (letter, expected) in [("雁", limits::POST_EDITS_MAX), ("🇯🇵", 13)] {
+    let mut host = roomy(club(), 16);
+    for (letter, expected) in [("雁", 30), ("🇯🇵", 13)] {
         let post = host.publish(ANN, NewPost::new(text("short")));
         let is_accepted =
             |count: &usize| host.try_run(ANN, Operation::edit(post.clone(), long(letter, *count))).is_ok();
         assert_eq!((9_970..10_000).take_while(is_accepted).count(), expected);
-    }
-}
-
-#[test]
-fn an_older_client_gets_the_marked_start_and_cannot_edit() {
-    let mut host = roomy(club(), limits::VERSION_16);
-    let post = host.publish(ANN, NewPost::new(long("word ", 400)));
-    for (version, is_older) in [(limits::VERSION_15, true), (limits::VERSION_16, false)] {
-        let result = Ok(Response::Queried(host.response(BOB, page(Timeline::Home))));
-        let frame = ServerFrame::Response { number: 1, token: SessionToken::default(), result };
-        assert_eq!(format!("{:?}", frame.for_version(version)).contains("word […]"), is_older);
-        let op = Operation::edit(post.clone(), text("cut"));
-        let mut body = RequestBody::Execute { id: "edit".parse().unwrap(), op, ack: None };
-        body.mark_edits(version);
-        assert_eq!(host.try_run(ANN, body.operation().unwrap().into_owned()).is_err(), is_older);
     }
 }

@@ -73,7 +73,7 @@ fn check_vote(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     if cx.is_import() {
         return posts::find(cx.rows, post).map(drop).ok_or_else(|| unknown_post(post));
     }
-    Viewer::new(cx.view(), cx.user, cx.scope).check_readable(post)?;
+    Viewer::new(cx.view(), cx.user).check_readable(post)?;
     let (poll, end) = find(cx.rows, post).ok_or_else(|| bad_request("this post has no poll"))?;
     let Vote { poll: seen, choices } = value.get().ok_or_else(|| bad_request("a vote cannot be withdrawn"))?;
     let earlier = cx.view().value(cx.user, Collection::Vote, &RecordKey::Post(post.clone())).get::<Vote>();

@@ -1,12 +1,12 @@
 //! The audience that a post gets, and what may be done with a restricted post.
 
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{
     ANN, ANONYMOUS, BOB, CAT, DAN, club, lock, mark, merge, new_post, replica_of, reply, text, upgraded,
 };
 use crate::service::testing::host::{Host, refused, user};
+use crate::service::{Write, WriteOutcome};
 use gaggle_base::error::ErrorCode;
-use gaggle_base::{build, limits};
+use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::Value;
@@ -38,8 +38,7 @@ fn each_visibility_has_its_readers() {
 #[test]
 fn recipients_are_the_accounts_that_had_the_names_when_the_post_was_written() {
     let mut host = club();
-    let post =
-        host.publish(ANN, build!(NewPost { to: vec!["dan".into()], ..new_post(Visibility::Direct, "hello @eve") }));
+    let post = host.publish(ANN, NewPost { to: vec!["dan".into()], ..new_post(Visibility::Direct, "hello @eve") });
     host.register(ANONYMOUS, "eve");
     assert_eq!(host.readers(&post), [ANN, DAN]);
     assert_eq!(host.notifiers(ANONYMOUS), []);
@@ -67,7 +66,7 @@ fn a_post_without_a_visibility_gets_the_narrower_of_the_default_and_its_parents(
     for (parent, expected) in
         [(None, Visibility::Private), (Some(public), Visibility::Private), (Some(direct), Visibility::Direct)]
     {
-        let post = host.publish(ANN, build!(NewPost { reply_to: parent, ..NewPost::new(text("hi")) }));
+        let post = host.publish(ANN, NewPost { reply_to: parent, ..NewPost::new(text("hi")) });
         assert_eq!(host.view(ANN, &post).unwrap().visibility(), expected);
     }
 }
@@ -157,7 +156,7 @@ fn a_snapshot_carries_audiences_locks_and_conversations() {
     let mut at = Some(Vec::new());
     let vector = host.store_state().vector;
     while let Some(from) = at {
-        let chunk = crate::service::snapshot::read_chunk(&host.rows, &from, 200);
+        let chunk = crate::service::read_chunk(&host.rows, &from, 200);
         at = chunk.next.clone();
         let part =
             crate::replica::snapshot::Part { at: from, bytes: chunk.bytes, next: chunk.next, vector: vector.clone() };
@@ -170,14 +169,15 @@ fn a_snapshot_carries_audiences_locks_and_conversations() {
 
 #[test]
 fn a_version_1_client_cannot_undo_an_accounts_privacy() {
-    use crate::service::set::{Setting, Value as V1Value};
-    use crate::wire::v1::write::WriteOp;
+    use gaggle_protocol::model::collection::Collection;
+    use gaggle_protocol::model::record::Value as V1Value;
+    use gaggle_protocol::model::requests::operation::Operation;
     let mut host = club();
     let direct = host.publish(ANN, new_post(Visibility::Direct, "@bob psst"));
-    assert_eq!(refused(host.try_ask(BOB, "r", WriteOp::reply(direct.clone(), text("hi")))), ErrorCode::UnknownPost);
+    assert_eq!(refused(host.try_ask(BOB, "r", Operation::reply(direct.clone(), text("hi")))), ErrorCode::UnknownPost);
     host.run(ANN, Operation::set_default_visibility(Visibility::Private));
-    assert_eq!(refused(host.try_ask(ANN, "p", WriteOp::post(text("hi")))), ErrorCode::BadRequest);
-    let delete_account = || WriteOp::set_person(Setting::Suspend, "ann", V1Value::On);
+    assert_eq!(refused(host.try_ask(ANN, "p", Operation::post(text("hi")))), ErrorCode::BadRequest);
+    let delete_account = || Operation::set_account(Collection::Suspend, "ann", V1Value::On);
     assert_eq!(refused(host.try_ask(ANN, "d", delete_account())), ErrorCode::BadRequest);
     host.run(ANN, Operation::delete(direct));
     host.try_ask(ANN, "d", delete_account()).unwrap();

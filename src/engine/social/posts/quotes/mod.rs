@@ -6,7 +6,6 @@ use crate::social::tables::posts::{self, PostRow};
 use crate::social::viewer::{Viewer, embeds, unknown_post};
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
-use gaggle_protocol::unknown_variant;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::QuotePolicy, OwnPost, typed::<QuotePolicy>(), Owner(ANY), Private, WithOwner)
@@ -20,7 +19,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 
 /// Rejects a quote, in a post with this visibility, that the quoted post does not allow.
 pub(crate) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) -> Result<(), Refusal> {
-    let viewer = Viewer::new(cx.view(), cx.user, cx.scope);
+    let viewer = Viewer::new(cx.view(), cx.user);
     viewer.check_readable(quoted)?;
     let (_, row) = posts::find(cx.rows, quoted).ok_or_else(|| unknown_post(quoted))?;
     let PostRow { presentation, extension, .. } = PostRow::decode(&row).ok_or_else(|| unknown_post(quoted))?;
@@ -34,7 +33,6 @@ pub(crate) fn check(cx: Context<'_>, quoted: &PostId, visibility: Visibility) ->
             Visibility::Direct => "a direct message cannot be quoted",
             Visibility::Private => "only its author can quote a followers-only post",
             Visibility::Public | Visibility::Unlisted => "the author of this post does not allow you to quote it",
-            _ => unknown_variant(),
         }));
     }
     if original.is_restricted() && !visibility.is_restricted() {

@@ -8,7 +8,6 @@ use crate::social::posts::publish;
 use crate::social::posts::withdrawal::Generations;
 use crate::social::tables::jobs;
 use crate::social::tables::policy::long;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::micros;
@@ -77,10 +76,8 @@ fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
         // A gateway leaves the visibility open only for a reply to a restricted post.
         publish::check_embeds(cx, &post, post.visibility.unwrap_or(Visibility::Private))?;
     }
-    let space =
-        if cx.version < capability::LONG_TEXTS { limits::LARGE_RECORD_BYTES_MAX } else { limits::LARGE_BODY_BYTES_MAX };
     // A failure and a timestamp may be added later.
-    if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > space {
+    if bytes.len() + ScheduledPost::FAILURE_BYTES_MAX + 32 > limits::LARGE_BODY_BYTES_MAX {
         return Err(bad_request("this post is too long to be scheduled: shorten it"));
     }
     let pending = jobs::live_keys(cx.rows, cx.user, Collection::ScheduledPost);

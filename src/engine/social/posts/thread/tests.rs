@@ -1,13 +1,15 @@
 //! Which replies a thread includes, despite deletes, mutes and floods.
 
-use crate::service::admission::WriteOp;
-use crate::service::post::PostId;
-use crate::service::query::{Answer, PostList, Query};
-use crate::service::set::{Setting, Value};
 use crate::service::testing::host::{Host, refused, user};
-use crate::service::testing::v1::{newest_posts, three_users};
+use crate::service::testing::public_site::{newest_posts, three_users};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::Timeline;
+use gaggle_protocol::model::requests::response::QueryResponse;
 
 #[test]
 fn a_thread_is_read_from_any_of_its_posts() {
@@ -18,13 +20,13 @@ fn a_thread_is_read_from_any_of_its_posts() {
     let last = host.say(2, "fine", Some(&answer));
     host.say(1, "me, too", Some(&first));
     for post in [&first, &answer, &last] {
-        let thread = host.texts(1, PostList::Thread(post.clone()));
+        let thread = host.texts(1, Timeline::Thread(post.clone()));
         assert_eq!(thread, ["who is there?", "me", "fine", "me, too"]);
     }
-    assert_eq!(host.posts(1, PostList::Thread(first.clone()))[0].details.replies, 2);
-    host.ask(3, WriteOp::delete(answer));
-    assert_eq!(host.texts(1, PostList::Thread(first)), ["who is there?", "me, too"]);
-    let gone = WriteOp::reply(PostId { author: user(2), request: "none".parse().unwrap() }, "x".parse().unwrap());
+    assert_eq!(host.posts(1, Timeline::Thread(first.clone()))[0].details.replies, 2);
+    host.ask(3, Operation::delete(answer));
+    assert_eq!(host.texts(1, Timeline::Thread(first)), ["who is there?", "me, too"]);
+    let gone = Operation::reply(PostId { author: user(2), request: "none".parse().unwrap() }, "x".parse().unwrap());
     assert_eq!(refused(host.try_ask(1, "i", gone)), ErrorCode::UnknownPost);
 }
 
@@ -35,12 +37,12 @@ fn replies_to_a_muted_account_stay_in_the_thread() {
     let muted = host.say(3, "muted", Some(&first));
     let asked = host.say(2, "asked", Some(&muted));
     host.say(2, "answer", Some(&asked));
-    host.ask(1, WriteOp::set_person(Setting::Mute, "carl", Value::On));
-    assert_eq!(host.texts(1, PostList::Thread(asked)), ["first", "asked", "answer"]);
-    assert_eq!(host.texts(1, PostList::Thread(muted)), ["first", "muted", "asked", "answer"], "it was asked for");
-    assert_eq!(host.texts(1, PostList::Thread(first.clone())), ["first", "asked", "answer"]);
-    host.set(3, Setting::Boost, &first, Value::On);
-    assert_eq!(host.texts(1, PostList::Profile("carl".into())), ["muted", "first"], "it was asked for");
+    host.ask(1, Operation::set_account(Collection::Mute, "carl", Value::On));
+    assert_eq!(host.texts(1, Timeline::Thread(asked)), ["first", "asked", "answer"]);
+    assert_eq!(host.texts(1, Timeline::Thread(muted)), ["first", "muted", "asked", "answer"], "it was asked for");
+    assert_eq!(host.texts(1, Timeline::Thread(first.clone())), ["first", "asked", "answer"]);
+    host.set(3, Collection::Boost, &first, Value::On);
+    assert_eq!(host.texts(1, Timeline::Profile("carl".into())), ["muted", "first"], "it was asked for");
 }
 
 #[test]
@@ -51,10 +53,10 @@ fn many_replies_do_not_displace_the_root_of_a_thread() {
         (1..=3).for_each(|who| drop(host.say(who, "answer", Some(&first))));
     }
     let user = user(1);
-    let of = PostList::Thread(first);
+    let of = Timeline::Thread(first);
     let limit = limits::ANSWER_POSTS_MAX;
-    let query = Query { user, question: newest_posts(of, limit) };
-    let Answer::Posts { posts, .. } = host.read(&query).unwrap() else { panic!("not posts") };
+    let query = (user, newest_posts(of, limit));
+    let QueryResponse::Posts { posts, .. } = host.read(&query).unwrap() else { panic!("not posts") };
     assert_eq!(posts[0].text, "first");
 }
 
@@ -66,7 +68,7 @@ fn long_replies_by_one_account_do_not_displace_the_others() {
     host.say(2, "answer", Some(&asked));
     let long = "\u{1f9a2}".repeat(limits::POST_CHARS_MAX);
     (0..300).for_each(|_| drop(host.say(3, &long, Some(&asked))));
-    let texts = host.texts(1, PostList::Thread(asked));
+    let texts = host.texts(1, Timeline::Thread(asked));
     assert!(["first", "asked", "answer"].iter().all(|text| texts.iter().any(|one| one == text)), "{}", texts.len());
 }
 
@@ -77,10 +79,10 @@ fn replies_before_and_after_a_flood_stay_in_the_thread() {
     host.say(1, "before", Some(&first));
     (0..limits::ANSWER_EFFECTS_MAX + 100).for_each(|_| drop(host.say(3, "flood", Some(&first))));
     host.say(1, "after", Some(&first));
-    let texts = |host: &Host| host.texts(2, PostList::Thread(first.clone()));
+    let texts = |host: &Host| host.texts(2, Timeline::Thread(first.clone()));
     let shown = texts(&host);
     assert!(["first", "before", "after"].iter().all(|text| shown.iter().any(|one| one == text)), "{}", shown.len());
-    host.ask(2, WriteOp::set_person(Setting::Mute, "carl", Value::On));
+    host.ask(2, Operation::set_account(Collection::Mute, "carl", Value::On));
     assert_eq!(texts(&host), ["first", "before", "after"]);
 }
 
@@ -93,7 +95,7 @@ fn replies_between_two_floods_stay_in_the_thread() {
     let between = host.say(2, "between", Some(&first));
     host.say(1, "below", Some(&between));
     flood(&mut host, &first, limits::THREAD_REPLIES_MAX / 2);
-    let mut texts = host.texts(1, PostList::Thread(first));
+    let mut texts = host.texts(1, Timeline::Thread(first));
     texts.retain(|text| text != "flood");
     assert_eq!(texts, ["first", "between", "below"]);
 }

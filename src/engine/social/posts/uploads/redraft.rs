@@ -34,7 +34,7 @@ pub fn keep(cx: Context<'_>, post: &PostId, seed: MediaId) -> Vec<Record> {
 /// The caller's records that keep the attachment which a write takes from a scheduled post, unless a post has it.
 pub fn keep_scheduled(cx: Context<'_>, next: EntryId, record: &Record) -> Vec<Record> {
     let is_cancelled = record.collection == Collection::ScheduledMedia && record.value == Value::Off;
-    if !is_cancelled || cx.is_job() || cx.is_import() || cx.version < Collection::Redraft.since() {
+    if !is_cancelled || cx.is_job() || cx.is_import() {
         return Vec::new();
     }
     let Some(attachment) = cx.view().value(cx.user, record.collection, &record.key).get::<Attachment>() else {
@@ -55,10 +55,10 @@ fn renew(cx: Context<'_>, mut upload: Attachment, seed: MediaId) -> Vec<Record> 
 
     let mut records = Vec::new();
     if cx.view().value(cx.user, Collection::Upload, &old.key()) != Value::Off {
-        records.push(Record::from_parts(Collection::Upload, old.key(), Value::Off));
+        records.push(Record { collection: Collection::Upload, key: old.key(), value: Value::Off });
     }
-    records.push(Record::from_parts(Collection::Upload, new.key(), Value::of(&upload)));
-    records.push(Record::from_parts(Collection::Redraft, old.key(), Value::of(&new)));
+    records.push(Record { collection: Collection::Upload, key: new.key(), value: Value::of(&upload) });
+    records.push(Record { collection: Collection::Redraft, key: old.key(), value: Value::of(&new) });
     records
 }
 

@@ -1,19 +1,21 @@
 //! A search finds the same with the index as without it, while posts change and the index is rebuilt.
 
+use gaggle_protocol::model::requests::query::PostsQuery;
 use proptest::prelude::*;
 
 use crate::replica::rows::{RowsMut, Table};
-use crate::service::commit::{Write, WriteId, WriteOutcome, commit_in_blocks};
-use crate::service::kind::WriteOp;
-use crate::service::post::PostId;
-use crate::service::query::{PostList, Query, Question, ShownPost};
-use crate::service::search_index::has_row;
+use crate::replica::trim::RetentionLimits;
 use crate::service::testing::host::{Host, user};
-use crate::service::testing::v1::{answer, newest_posts, three_users};
-use crate::service::trim::RetentionLimits;
+use crate::service::testing::public_site::{answer, newest_posts, three_users};
+use crate::service::{Write, WriteId, WriteOutcome, commit_in_blocks};
+use crate::social::search::index::has_row;
 use crate::social::tables::search_state::SearchState;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::requests::response::PostView;
 
 /// Some of these words are substrings of others.
 const WORDS: [&str; 8] = ["goose", "GEESE", "mongoose", "go", "wild-geese", "Gänse", "雁が飛ぶ", "a.b"];
@@ -42,8 +44,8 @@ fn all_words(host: &Host) -> String {
     all.join(" ")
 }
 
-fn found(host: &Host, word: &str) -> Vec<ShownPost> {
-    host.posts(1, PostList::Search(word.into()))
+fn found(host: &Host, word: &str) -> Vec<PostView> {
+    host.posts(1, Timeline::Search(word.into()))
 }
 
 /// Checks that searches return the same as on a copy without the index, where every post is scanned.
@@ -55,11 +57,16 @@ fn assert_finds_all(host: &Host) {
         let posts = found(host, word);
         assert_eq!(posts, found(&plain, word), "{word}");
         if let Some(middle) = posts.get(posts.len() / 2) {
-            let of = PostList::Search(word.into());
-            let page = Question::Timeline { of, limit: 5, since: None, before: Some(middle.timestamp), after: None };
-            let page = |host: &Host| {
-                answer(&host.rows, &host.store_state().vector, &Query { user: user(1), question: page.clone() })
-            };
+            let of = Timeline::Search(word.into());
+            let page = Query::Posts(PostsQuery {
+                of,
+                limit: 5,
+                since: None,
+                before: Some(middle.timestamp),
+                after: None,
+                floor: None,
+            });
+            let page = |host: &Host| answer(&host.rows, &host.store_state().vector, &(user(1), page.clone()));
             assert_eq!(page(host), page(&plain), "{word}");
         }
     }
@@ -102,8 +109,8 @@ fn deleted_and_edited_words_leave_the_index() {
     (0..80).for_each(|_| _ = host.post(2, "later"));
     index(&mut host);
     assert!(all_words(&host).contains("5550199") && all_words(&host).contains("helo"));
-    host.ask(2, WriteOp::delete(secret));
-    host.ask(2, WriteOp::edit(typo, "hello".parse().unwrap()));
+    host.ask(2, Operation::delete(secret));
+    host.ask(2, Operation::edit(typo, "hello".parse().unwrap()));
     assert!(!all_words(&host).contains("5550199") && !all_words(&host).contains("helo"));
     assert_finds_all(&host);
     index(&mut host);
@@ -167,7 +174,7 @@ fn the_index_of_version_7_is_used_and_kept_correct_until_it_is_replaced() {
     assert!(!host.store_state().is_index_due, "an older process may still read the index");
 
     let old = host.rows.clone();
-    host.ask(2, WriteOp::delete(first));
+    host.ask(2, Operation::delete(first));
     assert_eq!(index_rows(&host), []);
 
     host.rows = old;
@@ -220,7 +227,8 @@ fn edited_blocks_are_reindexed_in_batches() {
         steps.count()
     };
     assert_eq!(index_all(&mut host), 18);
-    let edit = |host: &mut Host, post: &PostId| _ = host.ask(2, WriteOp::edit(post.clone(), "later".parse().unwrap()));
+    let edit =
+        |host: &mut Host, post: &PostId| _ = host.ask(2, Operation::edit(post.clone(), "later".parse().unwrap()));
     SearchState::update(&mut host.rows, |state, _| state.due = u64::MAX);
     posts[..12].iter().for_each(|post| edit(&mut host, post));
     assert_eq!(index_all(&mut host), 0);
@@ -275,11 +283,11 @@ proptest! {
                 }
                 Step::Delete(which) if !posts.is_empty() => {
                     let post = posts.swap_remove(which.index(posts.len()));
-                    _ = host.try_ask(2, &format!("d-{}", post.request), WriteOp::delete(post));
+                    _ = host.try_ask(2, &format!("d-{}", post.request), Operation::delete(post));
                 }
                 Step::Edit(which, words) if !posts.is_empty() => {
                     let post = posts[which.index(posts.len())].clone();
-                    _ = host.try_ask(2, &format!("e{words}-{}", post.request), WriteOp::edit(post, text(words).parse().unwrap()));
+                    _ = host.try_ask(2, &format!("e{words}-{}", post.request), Operation::edit(post, text(words).parse().unwrap()));
                 }
                 Step::Trim(ago) => {
                     let since = Hlc::at(Wall(host.wall.0.saturating_sub(150 + u64::from(ago))));
@@ -298,7 +306,7 @@ proptest! {
 fn a_search_with_too_many_words_is_rejected() {
     let host = three_users();
     let search = |words: String| {
-        let found = host.read(&Query { user: user(1), question: newest_posts(PostList::Search(words), 9) });
+        let found = host.read(&(user(1), newest_posts(Timeline::Search(words), 9)));
         found.map(drop).map_err(|refusal| refusal.code)
     };
     assert_eq!(search("e ".repeat(32)), Ok(()));

@@ -10,32 +10,28 @@ use super::source::{Source, Span};
 use super::state::State;
 use super::{cards, text_lists, update};
 use crate::replica::digest::Digested;
+use crate::replica::keys;
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{self, Rows, RowsMut, Table};
-use crate::replica::{keys, meta};
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, keys_in};
-use gaggle_base::capability;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::PostId;
 
-/// Whether [`step`] has work, in a cluster of this version.
-pub(crate) fn is_due(rows: &dyn Rows, version: u16) -> bool {
-    let lacks_cards = || version >= capability::CARDS && cards::position(rows).is_some();
-    version >= capability::DERIVED_ROWS
-        && (State::load(rows) != Some(State::Ready)
-            || update::pending(rows).is_some()
-            || lacks_cards()
-            || lacks_shortcuts(rows, version))
+/// Whether [`step`] has work.
+pub(crate) fn is_due(rows: &dyn Rows) -> bool {
+    State::load(rows) != Some(State::Ready)
+        || update::pending(rows).is_some()
+        || cards::position(rows).is_some()
+        || lacks_shortcuts(rows)
 }
 
-fn lacks_shortcuts(rows: &dyn Rows, version: u16) -> bool {
-    version >= capability::SHORTCUTS && shortcuts::position(rows) != Some(Position::End)
+fn lacks_shortcuts(rows: &dyn Rows) -> bool {
+    shortcuts::position(rows) != Some(Position::End)
 }
 
 /// Says how far the build of counts and indexes is, while one is due.
 pub fn build_progress(rows: &dyn Rows) -> Option<String> {
-    let version = Some(meta::version(rows)).filter(|version| *version >= capability::DERIVED_ROWS)?;
     // Ids are hashes, so the first byte of a position shows how many accounts precede it.
     let percent = |key: &[u8]| key.first().map_or(0, |byte| u32::from(*byte) * 100 / 256);
     Some(match State::load(rows).unwrap_or(State::Clearing) {
@@ -49,8 +45,7 @@ pub fn build_progress(rows: &dyn Rows) -> Option<String> {
             }
             (_, key) => format!("{} % of the records", percent(key)),
         },
-        State::Ready if version < capability::CARDS => return None,
-        State::Ready if lacks_shortcuts(rows, version) => match shortcuts::position(rows) {
+        State::Ready if lacks_shortcuts(rows) => match shortcuts::position(rows) {
             Some(Position::Accounts(key)) => format!("{} % of the lists of accounts", percent(&key)),
             Some(Position::Posts(_) | Position::End) | None => "the local timeline".to_owned(),
         },
@@ -59,11 +54,11 @@ pub fn build_progress(rows: &dyn Rows) -> Option<String> {
 }
 
 /// Handles up to `max` rows or sources of the current phase, and of each further phase that it reaches.
-pub(crate) fn step(rows: &mut Digested<'_>, version: u16, max: usize) {
+pub(crate) fn step(rows: &mut Digested<'_>, max: usize) {
     step_keys(rows, max);
-    if version >= capability::CARDS && State::load(rows) == Some(State::Ready) {
+    if State::load(rows) == Some(State::Ready) {
         cards::step(rows, max);
-        if lacks_shortcuts(rows, version) {
+        if lacks_shortcuts(rows) {
             shortcuts::step(rows, max);
         }
     }

@@ -5,7 +5,6 @@ use super::state::State;
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{self, Rows, Table, Walk};
 use crate::social::tables::scan::{Direction, Ids, keys_in};
-use gaggle_base::build;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::PostId;
@@ -61,7 +60,7 @@ impl<'a> Derived<'a> {
 
     /// The items of a dated index before a timestamp, the newest first.
     pub(crate) fn newest(self, index: Index<'_>, before: Option<Hlc>) -> impl Iterator<Item = (Hlc, UserId)> + use<'a> {
-        self.dated(index, build!(TimeRange { before, ..TimeRange::ALL }))
+        self.dated(index, TimeRange { before, ..TimeRange::ALL })
     }
 
     /// The ids with which the keys of an index end, by descending key.

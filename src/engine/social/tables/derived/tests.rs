@@ -4,14 +4,13 @@ use proptest::prelude::*;
 
 use crate::replica::caching::cache::Cache;
 use crate::replica::rows::Table;
-use crate::service::commit::{Write, WriteOutcome, forget_origin};
 use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::requests;
 use crate::service::testing::scale::{OPERATOR, Site, mark, name, poll, private, quote, text, user, with_poll};
+use crate::service::{Write, WriteOutcome, forget_origin};
 use crate::social::counts::verify;
 use crate::social::tables::cards::Card;
 use crate::social::tables::derived;
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, Value};
@@ -68,7 +67,7 @@ proptest! {
     fn stored_rows_equal_a_recount_and_give_the_responses_of_a_scan(
         writes in prop::collection::vec((0..2_usize, (0..28_u8, 0..ACCOUNTS, 0..64_u32, 0..3_u8)), 60..140),
     ) {
-        let mut sites = [Site::new(limits::VERSION_10, ACCOUNTS), Site::at("b", limits::VERSION_9)];
+        let mut sites = [Site::new(10, ACCOUNTS), Site::at("b", 9)];
         let mut posts = vec![sites[0].run(0, with_poll()), sites[0].run(1, with_poll())];
         let heal = |[one, other]: &mut [Site; 2]| {
             one.host.pull(&other.host);
@@ -86,12 +85,12 @@ proptest! {
                 posts.push(PostId { author: user(who), request: site.last_id() });
             }
             if step > 30 {
-                site.commit(vec![Write::RaiseVersion(limits::VERSION_14), Write::Index], 1);
+                site.commit(vec![Write::RaiseVersion(14), Write::Index], 1);
             }
         }
         heal(&mut sites);
         for site in &mut sites {
-            site.host.write(Write::RaiseVersion(limits::VERSION_14));
+            site.host.write(Write::RaiseVersion(14));
             site.settle();
             site.assert_exact();
         }
@@ -107,7 +106,7 @@ proptest! {
     /// These entries reuse request ids, claim the same names and trim.
     #[test]
     fn entries_in_any_order_keep_the_rows_exact(shuffled in recipes().prop_map(|all| entries(&all)).prop_shuffle()) {
-        let mut site = Site::at("d", limits::VERSION_14);
+        let mut site = Site::at("d", 14);
         shuffled.iter().for_each(|entry| site.host.rows.apply(entry));
         site.assert_exact();
     }
@@ -115,15 +114,15 @@ proptest! {
 
 #[test]
 fn no_row_is_kept_while_an_older_process_may_write_and_a_build_takes_bounded_steps() {
-    let mut site = Site::new(limits::VERSION_9, 100);
+    let mut site = Site::new(9, 100);
     let post = site.run(0, with_poll());
     site.run_all((1..100).map(|who| (who, mark(Collection::Like, &post))));
     site.commit(vec![Write::Index], 8);
     assert!(site.host.rows.table(Table::Meta).iter().all(|(key, _)| !key.starts_with(derived::PREFIX)));
-    site.host.write(Write::RaiseVersion(limits::VERSION_10));
+    site.host.write(Write::RaiseVersion(10));
     for what in ["an upgrade", "a restore"] {
         assert_eq!(verify(&site.host.rows), None, "{what}");
-        while derived::is_due(&site.host.rows, limits::VERSION_10) {
+        while derived::is_due(&site.host.rows) {
             assert!(site.commit(vec![Write::Index], 8).1.cost.get() < 300, "{what}");
             assert_eq!(site.posts(0, Timeline::One(post.clone()))[0].details.likes, 99, "{what}");
         }
@@ -136,7 +135,7 @@ fn no_row_is_kept_while_an_older_process_may_write_and_a_build_takes_bounded_ste
 /// An unlock approves all requests with one timestamp.
 #[test]
 fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
-    let mut site = Site::new(limits::VERSION_10, ACCOUNTS);
+    let mut site = Site::new(10, ACCOUNTS);
     let post = site.run(0, with_poll());
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
     site.run_all((1..ACCOUNTS).map(|who| (who, Operation::follow(name(0)))));
@@ -146,7 +145,7 @@ fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
 
 #[test]
 fn a_public_post_is_the_last_one_although_a_private_one_has_the_same_time() {
-    let [mut site, mut other] = [Site::new(limits::VERSION_14, ACCOUNTS), Site::at("b", limits::VERSION_14)];
+    let [mut site, mut other] = [Site::new(14, ACCOUNTS), Site::at("b", 14)];
     let post = site.run(0, with_poll());
     other.host.pull(&site.host);
     site.host.wall.0 += 1_000_000;
@@ -171,12 +170,12 @@ fn assert_responses_of_a_scan(site: &mut Site, post: &PostId) {
 /// A process of the last release may write until the version rises, and would leave the cards outdated.
 #[test]
 fn cards_are_added_after_the_upgrade_while_the_other_rows_serve() {
-    let mut site = Site::new(limits::VERSION_13, 100);
+    let mut site = Site::new(13, 100);
     let post = site.run(0, with_poll());
     site.settle();
     let cards = |site: &Site| (0..100).filter_map(|who| Card::load(&site.host.rows, user(who))).count();
     assert_eq!((cards(&site), derived::build_progress(&site.host.rows)), (0, None));
-    site.host.write(Write::RaiseVersion(limits::VERSION_14));
+    site.host.write(Write::RaiseVersion(14));
     for step in 1..=10 {
         assert!(derived::build_progress(&site.host.rows).unwrap().ends_with("% of the account cards"));
         site.commit(vec![Write::Index], 10);

@@ -7,7 +7,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Related, Scope, StreamKind, Timeline};
+use gaggle_protocol::model::requests::query::{Query, Related, StreamKind, Timeline};
 use gaggle_protocol::model::requests::response::{NotificationKind, QueryResponse};
 use gaggle_protocol::model::users::account::FollowState;
 
@@ -102,7 +102,7 @@ fn a_removal_holds_on_the_other_side_of_a_partition_from_the_merge_on() {
     let since = other.store_state().vector;
     merge(&mut one, &mut other);
     assert_eq!((other.readers(&earlier), other.readers(&later)), (vec![ANN], vec![ANN]));
-    assert_eq!(other.events(BOB, Scope::All, StreamKind::By("ann".into()), &since), []);
+    assert_eq!(other.events(BOB, StreamKind::By("ann".into()), &since), []);
 }
 
 /// A random operation of an account, on the posts so far.

@@ -1,15 +1,15 @@
 //! Contested names, their suffixes, and account ids with the same prefix.
 
-use crate::service::admission::WriteOp;
-use crate::service::entry::Entry;
-use crate::service::kind::Payload;
-use crate::service::names::{resolve_name, shown_name};
-use crate::service::query::ListPart;
-use crate::service::register::Register;
-use crate::service::tables::Tables;
+use crate::replica::memory_tables::Tables;
 use crate::service::testing::host::{Host, entry, key, user};
-use crate::service::testing::v1::names;
+use crate::service::testing::public_site::names;
+use crate::social::tables::names::{resolve_name, shown_name};
+use crate::social::tables::schema::Entry;
 use gaggle_base::id::{UserId, VersionVector};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::ListPart;
+use gaggle_protocol::model::users::account::Register;
 
 #[test]
 fn the_later_claim_of_a_name_gets_a_suffix_and_loses_nothing_else() {
@@ -30,7 +30,7 @@ fn the_later_claim_of_a_name_gets_a_suffix_and_loses_nothing_else() {
     assert_eq!(resolve_name(&a.rows, "ann~0000"), None);
     assert_eq!(names(&a.rows, &a.store_state().vector, 1, ListPart::Users), ["Ann".to_owned(), suffixed.clone()]);
     // The later claimant can still log in with the original name.
-    assert_eq!(b.try_ask(2, "again", WriteOp::register("ann".parse().unwrap())).unwrap().name, suffixed);
+    assert_eq!(b.try_ask(2, "again", Operation::register("ann".parse().unwrap())).unwrap().name, suffixed);
     a.register(3, "carl");
     assert_eq!(a.join(3, &suffixed).name, suffixed);
     assert_eq!(names(&a.rows, &a.store_state().vector, 3, ListPart::Joined), [suffixed]);

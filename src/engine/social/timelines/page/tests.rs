@@ -1,18 +1,21 @@
 //! Pages and their cursors: no post is skipped, and a page reads few rows.
 
+use gaggle_protocol::model::requests::query::PostsQuery;
 use proptest::prelude::*;
 
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::Timestamp;
-use crate::service::query::{Answer, PostList, Query, Question};
-use crate::service::rows::Limited;
-use crate::service::set::{Setting, Value};
+use crate::replica::rows::Limited;
 use crate::service::testing::host::{Host, origin, user};
 use crate::service::testing::logs::{Page, expected, host_with_all, logs, recipes, sorted_ids, texts, timeline};
-use crate::service::testing::v1::{answer, newest_posts, three_users};
+use crate::service::testing::public_site::{answer, newest_posts, three_users};
+use crate::service::{Write, WriteOutcome};
 use gaggle_base::id::{Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::requests::query::{Query, Timeline};
+use gaggle_protocol::model::requests::response::QueryResponse;
+use gaggle_protocol::order::Timestamp;
 
 #[test]
 fn home_has_only_posts_published_after_the_follow() {
@@ -43,7 +46,7 @@ fn home_has_only_posts_published_after_the_follow() {
     // A post above the high watermark is not listed.
     let less: VersionVector = [(host.origin, Seq(all(&host).get(host.origin).0 - 1))].into_iter().collect();
     assert_eq!(texts(&timeline(&host.rows, &less, 20, None, None, None).posts), ["mine"]);
-    let query = Query { user: user(1), question: newest_posts(PostList::By("dora".into()), 1) };
+    let query = (user(1), newest_posts(Timeline::By("dora".into()), 1));
     assert_eq!(answer(&host.rows, &less, &query).unwrap_err().code, gaggle_base::error::ErrorCode::UnknownUser);
 }
 
@@ -85,11 +88,18 @@ fn a_page_after_a_cursor_does_not_read_what_is_before_or_after_it() {
     let shown = host.store_state().vector;
     let since: VersionVector = [(host.origin, Seq(2_501))].into_iter().collect();
     for log in ["whole", "cut"] {
-        for of in [PostList::Home, PostList::Everybody] {
+        for of in [Timeline::Home, Timeline::Public] {
             let rows = Limited::new(&host.rows, 1_500);
-            let question = Question::Timeline { of, limit: 20, since: Some(since.clone()), before: None, after: None };
-            let answered = answer(&rows, &shown, &Query { user: user(1), question }).unwrap();
-            let Answer::Posts { posts, .. } = answered else { panic!("not posts") };
+            let question = Query::Posts(PostsQuery {
+                of,
+                limit: 20,
+                since: Some(since.clone()),
+                before: None,
+                after: None,
+                floor: None,
+            });
+            let answered = answer(&rows, &shown, &(user(1), question)).unwrap();
+            let QueryResponse::Posts { posts, .. } = answered else { panic!("not posts") };
             assert_eq!(texts(&posts), (2_500..2_520).map(|number| number.to_string()).collect::<Vec<_>>());
             assert!(!rows.is_spent(), "with a {log} log");
         }
@@ -129,7 +139,7 @@ fn a_page_does_not_count_the_likes_of_omitted_posts() {
     let stranger = host.say(3, "hello", None);
     for _ in 0..500 {
         let answer = host.say(2, "hello", Some(&stranger));
-        host.set(3, Setting::Like, &answer, Value::On);
+        host.set(3, Collection::Like, &answer, Value::On);
     }
     let rows = Limited::new(&host.rows, 2_000);
     let page = timeline(&rows, &host.store_state().vector, 20, None, None, None);
@@ -277,6 +287,6 @@ proptest! {
 /// Only an "unknown" error makes a lagging host redirect the client to another host.
 #[test]
 fn a_timestamp_without_a_post_is_reported_as_unknown() {
-    let query = Query { user: user(1), question: newest_posts(PostList::At(gaggle_base::time::Hlc(7)), 1) };
+    let query = (user(1), newest_posts(Timeline::At(gaggle_base::time::Hlc(7)), 1));
     assert!(three_users().read(&query).unwrap_err().code.is_of_unknown());
 }

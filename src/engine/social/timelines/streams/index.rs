@@ -17,11 +17,9 @@ use crate::replica::rows::{Changed, Rows, RowsVersion};
 use crate::social::tables::view::View;
 use gaggle_base::id::{Epoch, FeedId, VersionVector};
 use gaggle_protocol::model::requests::query::StreamKind;
-use gaggle_protocol::unknown_variant;
 
 /// One step of the streams that keep up, and how that set has changed since the previous step.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LiveRead {
     /// The primary's epoch. Each begins without streams.
     pub epoch: Epoch,
@@ -37,7 +35,6 @@ pub struct LiveRead {
 
 /// The state that performs a node's [`LiveRead`]s. It must get all of them, in order.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct StreamIndex {
     epoch: Option<Epoch>,
     streams: BTreeMap<Slot, StreamSubscription>,
@@ -123,7 +120,6 @@ fn depends_on_high_watermark(kind: &StreamKind) -> bool {
         StreamKind::By(_) | StreamKind::List(_) => true,
         StreamKind::Home | StreamKind::Notifications | StreamKind::Direct => false,
         StreamKind::Public | StreamKind::Hashtag(_) | StreamKind::Marked(_) => false,
-        _ => unknown_variant(),
     }
 }
 

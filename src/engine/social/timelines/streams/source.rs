@@ -24,7 +24,6 @@ use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
-use gaggle_protocol::unknown_variant;
 
 /// The entries between two cursors.
 pub(super) enum Entries<'a> {
@@ -79,7 +78,6 @@ impl<'a> TableReader<'a> {
                     RecordKey::Account(followee) => vec![Topic::By(followee)],
                     RecordKey::Tag(tag) => spellings::topics(view.rows, tag.as_str()).collect(),
                     RecordKey::Own | RecordKey::Post(_) | RecordKey::Id(_) => Vec::new(),
-                    _ => unknown_variant(),
                 }));
             }
             reader.take_writes(*user, Collection::Mute);

@@ -13,7 +13,6 @@ use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// What is new in one stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StreamStep {
     /// The stream.
     pub feed: FeedId,

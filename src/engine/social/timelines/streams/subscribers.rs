@@ -22,13 +22,11 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Restriction, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
-use gaggle_protocol::model::requests::query::{Scope, StreamKind};
+use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::model::text;
-use gaggle_protocol::unknown_variant;
 
 /// A stream: whose it is, and what it delivers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct StreamSubscription {
     /// The stream.
     pub feed: FeedId,
@@ -40,8 +38,6 @@ pub struct StreamSubscription {
     pub kind: StreamKind,
     /// Who may read the site.
     pub readers: Readers,
-    /// Which posts the reader can handle.
-    pub scope: Scope,
     /// Whether a gateway reads it for an app, which knows posts only by their timestamps.
     pub(crate) is_for_app: bool,
 }
@@ -74,22 +70,13 @@ impl StreamSubscription {
             | StreamKind::Direct
             | StreamKind::List(_) => {
                 // A name that nobody has yet may get an owner.
-                let viewer = Viewer::new(view, user, self.scope);
+                let viewer = Viewer::new(view, user);
                 let found = self.kind.posts().and_then(|of| timelines::sources(&viewer, &of).ok());
                 let (sources, filter) = found.unwrap_or((Vec::new(), Filter::Nothing));
                 (sources.into_iter().map(|source| source.topic).collect(), filter)
             }
-            _ => unknown_variant(),
         };
-        Subscriber {
-            feed: self.feed,
-            user,
-            scope: self.scope,
-            kind: self.kind.clone(),
-            lists,
-            filter,
-            is_for_app: self.is_for_app,
-        }
+        Subscriber { feed: self.feed, user, kind: self.kind.clone(), lists, filter, is_for_app: self.is_for_app }
     }
 }
 
@@ -98,7 +85,6 @@ impl StreamSubscription {
 pub(super) struct Subscriber {
     pub(super) feed: FeedId,
     user: UserId,
-    scope: Scope,
     kind: StreamKind,
     lists: Vec<Option<Topic>>,
     filter: Filter,
@@ -312,7 +298,7 @@ impl<'a> Viewers<'a> {
     pub(super) fn get(&self, slot: Slot) -> Rc<Viewer<'a>> {
         let new = || {
             let stream = &self.subscribers.all[&slot];
-            Rc::new(Viewer::new(self.view, stream.user, stream.scope))
+            Rc::new(Viewer::new(self.view, stream.user))
         };
         Rc::clone(self.used.borrow_mut().entry(slot).or_insert_with(new))
     }

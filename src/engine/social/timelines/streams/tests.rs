@@ -4,26 +4,27 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::entry::Entry;
-use crate::service::feed::{FeedStep, advance};
-use crate::service::kind::Payload;
-use crate::service::post::Post;
-use crate::service::query::ShownPost;
-use crate::service::set::{Set, Setting, Subject, Value};
 use crate::service::testing::host::{Host, batch, entry, origin, user};
 use crate::service::testing::logs::{
     Recipe, expected, host_with_all, logs, reader, recipes, replicate, sorted_ids, texts, timeline,
 };
-use crate::service::testing::v1::{advance_by, home, new_posts};
+use crate::service::testing::public_site::{advance_by, home, new_posts};
+use crate::service::{Write, WriteOutcome};
+use crate::social::tables::schema::Entry;
+use crate::social::timelines::streams::{StreamStep, advance_streams};
 use gaggle_base::id::{FeedId, Seq, VersionVector};
 use gaggle_base::limits;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::response::PostView;
 
-fn catch_up(host: &Host, from: &mut VersionVector, delivered: &mut Vec<ShownPost>) {
+fn catch_up(host: &Host, from: &mut VersionVector, delivered: &mut Vec<PostView>) {
     let shown = host.store_state().vector;
     loop {
-        let (steps, reached) = advance(&host.rows, from, &shown, &[home(1, 1), home(2, 4)]);
-        for FeedStep { feed, items } in steps {
+        let (steps, reached) = advance_streams(&host.rows, from, &shown, &[home(1, 1), home(2, 4)]);
+        for StreamStep { feed, events: items } in steps {
             let items = items.unwrap();
             assert!(!items.is_empty());
             let posts = new_posts(items);
@@ -75,13 +76,21 @@ fn logs_with_follows(actions: &[UserAction]) -> Vec<Vec<Entry>> {
             4 if followee != user(1) => {
                 (entry.user, entry.payload) = (
                     user(1),
-                    Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(followee), value: Value::On }),
+                    Payload::Record(Record {
+                        collection: Collection::Follow,
+                        key: RecordKey::Account(followee),
+                        value: Value::On,
+                    }),
                 )
             }
             5 if followee != user(1) => {
                 (entry.user, entry.payload) = (
                     user(1),
-                    Payload::Set(Set { setting: Setting::Join, subject: Subject::Person(followee), value: Value::Off }),
+                    Payload::Record(Record {
+                        collection: Collection::Follow,
+                        key: RecordKey::Account(followee),
+                        value: Value::Off,
+                    }),
                 )
             }
             _ => {}
@@ -104,9 +113,9 @@ fn check_late_follow(length: usize, count: usize) {
     let from = here.store_state().vector;
     here.pull(&there);
     let shown = here.store_state().vector;
-    let (steps, reached) = advance(&here.rows, &from, &shown, &[home(1, 1)]);
+    let (steps, reached) = advance_streams(&here.rows, &from, &shown, &[home(1, 1)]);
     assert_eq!((steps.len(), reached), (1, shown));
-    let delivered: Vec<_> = new_posts(steps[0].items.clone().unwrap()).into_iter().map(|post| post.text).collect();
+    let delivered: Vec<_> = new_posts(steps[0].events.clone().unwrap()).into_iter().map(|post| post.text).collect();
     assert_eq!(delivered, (3..many).map(text).collect::<Vec<_>>());
 }
 
@@ -115,7 +124,7 @@ fn check_late_follow(length: usize, count: usize) {
 #[test]
 fn a_stream_behind_a_truncated_log_keeps_causal_order() {
     let (mut host, mut cursor) = post_and_unfollow();
-    let post = |text: &str| Payload::Post(Post::new(text.parse().unwrap()));
+    let post = |text: &str| Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default()));
     let clock = host.store_state().hlc.0;
     let answer = entry("b", 1, clock + 1, 2, "answer", post("answer"));
     let late = entry("b", 2, clock + 2, 3, "late", post("of somebody left"));
@@ -132,7 +141,7 @@ fn a_stream_far_behind_a_truncated_log_keeps_causal_order() {
     let (mut host, mut cursor) = post_and_unfollow();
     let clock = host.store_state().hlc.0;
     let count = 2 * limits::FEED_ENTRIES_MAX as u64;
-    let post = |text: String| Payload::Post(Post::new(text.parse().unwrap()));
+    let post = |text: String| Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default()));
     let mut entries = vec![entry("b", 1, clock + 1, 2, "answer", post("answer".into()))];
     entries.extend((2..=count).map(|seq| {
         let who = if seq % 2 == 0 { 3 } else { 2 };
@@ -204,7 +213,7 @@ proptest! {
                 let feeds = [home(1, 1)];
                 let (steps, reached) = advance_by(step, usize::MAX, &host.rows, &from, &shown, &feeds);
                 assert!(reached.covers(&from) && reached != from, "the cursor advances");
-                delivered.extend(steps.into_iter().flat_map(|step| new_posts(step.items.unwrap())).map(|post| post.id.to_string()));
+                delivered.extend(steps.into_iter().flat_map(|step| new_posts(step.events.unwrap())).map(|post| post.id.to_string()));
                 from = reached;
             }
             delivered

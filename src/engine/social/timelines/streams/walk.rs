@@ -37,7 +37,6 @@ use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::posts::post::{Change, PostId, Restriction, Revision, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::response::{Notification, PostView, StreamEvent};
-use gaggle_protocol::unknown_variant;
 
 /// The streams that are at one cursor, while they advance.
 pub(super) struct Walk<'a> {
@@ -93,7 +92,6 @@ impl<'a> Walk<'a> {
                 None => 0,
             },
             Payload::Register(_) | Payload::Trim(_) => 0,
-            _ => unknown_variant(),
         }
     }
 
@@ -146,7 +144,7 @@ impl<'a> Walk<'a> {
     fn notify(&mut self, slot: Slot, entry: &Entry, one: Notification) {
         let listed = if entry.is_late_act { late::at_notice(&self.viewers.get(slot), one) } else { Some(one) };
         if let Some(one) = listed {
-            self.emit(slot, StreamEvent::new_notification(one, VersionVector::new()));
+            self.emit(slot, StreamEvent::Notification { notification: one, cursor: VersionVector::new() });
         }
     }
 
@@ -276,7 +274,7 @@ impl<'a> Walk<'a> {
         for (slot, created) in apps.iter().filter_map(|slot| Some((*slot, lost?))) {
             let viewer = self.viewers.get(slot);
             if viewer.may_know(entry.user, post.details().restriction.as_ref()) && viewer.admits_post(&post.post_id()) {
-                self.emit(slot, StreamEvent::new_gone(created, VersionVector::new()));
+                self.emit(slot, StreamEvent::Gone { created, cursor: VersionVector::new() });
             }
         }
         let apps = apps.into_iter().filter(|_| before != Some(now));
@@ -357,7 +355,7 @@ impl<'a> Walk<'a> {
         for slot in listening(&listeners, at).chain(self.lists_with(by)) {
             let viewer = self.viewers.get(slot);
             if viewer.may_know(post.author, restriction.as_ref()) && viewer.admits_post(post) {
-                self.emit(slot, StreamEvent::new_gone(at.hlc, VersionVector::new()));
+                self.emit(slot, StreamEvent::Gone { created: at.hlc, cursor: VersionVector::new() });
             }
         }
         if self.delivered > before { self.event_bytes(0) } else { 0 }
@@ -427,10 +425,13 @@ impl<'a> Walk<'a> {
             let Some(row) = posts::request(view.rows, post) else { continue };
             let Some((first, retries)) = row.entries.split_first() else { continue };
             for slot in self.knowing(post, posts::restriction_of(&row).as_ref()) {
-                self.emit(slot, StreamEvent::new_deleted(post.clone(), first.hlc, VersionVector::new()));
+                self.emit(
+                    slot,
+                    StreamEvent::Deleted { post: post.clone(), created: first.hlc, cursor: VersionVector::new() },
+                );
                 // A post that two hosts accepted may have been delivered with either timestamp.
                 for retry in retries {
-                    self.emit(slot, StreamEvent::new_gone(retry.hlc, VersionVector::new()));
+                    self.emit(slot, StreamEvent::Gone { created: retry.hlc, cursor: VersionVector::new() });
                 }
             }
         }

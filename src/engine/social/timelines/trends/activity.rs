@@ -10,7 +10,6 @@ use crate::social::tables::names;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::view::View;
 use crate::social::viewer::Viewer;
-use gaggle_base::build;
 use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::requests::response::QueryResponse;
@@ -24,7 +23,7 @@ const WEEKS: u16 = 12;
 pub(crate) fn activity(viewer: &Viewer<'_>, now: Wall) -> QueryResponse {
     let current = week_of(now);
     let start = |age| Wall((u64::from(current.saturating_sub(age)) * 7).saturating_sub(3) * micros(DAY));
-    let mut weeks = Vec::from_iter((0..WEEKS).map(|age| build!(Activity { start: start(age), ..Activity::default() })));
+    let mut weeks = Vec::from_iter((0..WEEKS).map(|age| Activity { start: start(age), ..Activity::default() }));
     match Derived::open(viewer.view.rows) {
         Some(derived) => add_stored(derived, &mut weeks, current),
         None => add_scanned(viewer.view, &mut weeks, current),

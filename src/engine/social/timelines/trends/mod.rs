@@ -29,7 +29,6 @@ use crate::social::tables::view::View;
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Admitted, Filter, Interests, Reader, Viewer, embeds};
 use best_first::best_first;
-use gaggle_base::build;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
@@ -244,13 +243,13 @@ impl Week<'_, '_> {
         let (_, name) = examples.first().filter(|_| examples.len() >= AUTHORS_MIN)?.clone();
         let preview = examples.iter().find_map(|(id, _)| embeds::link_preview(self.viewer.view.rows, id, &name));
         let preview = preview.filter(|preview| self.viewer.may_see_preview(&preview.url));
-        let empty = |age| build!(Activity { start: start(self.today.saturating_sub(age)), ..Activity::default() });
+        let empty = |age| Activity { start: start(self.today.saturating_sub(age)), ..Activity::default() };
         let mut days: Vec<Activity> = (0..DAYS).map(empty).collect();
         for (day, [posts, authors]) in self.usage(hash) {
             let sum = days.get_mut(usize::from(self.today.saturating_sub(day)))?;
             (sum.posts, sum.authors) = (sum.posts + posts, sum.authors + authors);
         }
-        Some(build!(Trend { preview, ..Trend::from_parts(name, days) }))
+        Some(Trend { preview, ..Trend::from_parts(name, days) })
     }
 
     /// An author's first post of a day with a name, and how it spells that.

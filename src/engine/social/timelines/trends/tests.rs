@@ -1,9 +1,8 @@
 //! Trends follow every change, and a flood of newer posts does not displace them.
 
 use crate::replica::caching::cache::Cache;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::scale::{OPERATOR, Site, mark, private, register, relate, text};
-use gaggle_base::limits;
 use gaggle_base::time::{DAY, micros};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::requests::operation::Operation;
@@ -12,7 +11,7 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::requests::trend::TrendKind;
 
 fn trends(site: &Site, kind: TrendKind) -> Query {
-    Query::new_trends(kind, site.host.wall, 0, 3)
+    Query::Trends { kind, now: site.host.wall, offset: 0, limit: 3 }
 }
 
 /// The trending posts, hashtags and links that account 0 sees, the last two with their numbers of posts.
@@ -35,7 +34,7 @@ fn say(words: &str) -> Operation {
 
 #[test]
 fn trends_follow_every_change_with_and_without_derived_rows() {
-    for version in [limits::VERSION_9, limits::VERSION_10] {
+    for version in [9, 10] {
         let mut site = Site::new(version, 9);
         let old = site.run(1, say("old"));
         site.run_all((1..4).map(|who| (who, say("#old https://example.org/"))));
@@ -52,7 +51,7 @@ fn trends_follow_every_change_with_and_without_derived_rows() {
         blocked.run(2, relate(Collection::Block, 0));
         assert_eq!(trending(&blocked), ["", "", ""]);
         site.host.wall.0 += 6 * micros(DAY);
-        site.host.write(Write::RaiseVersion(limits::VERSION_10));
+        site.host.write(Write::RaiseVersion(10));
         site.settle();
         assert_eq!(trending(&site), ["edited", "", ""]);
         site.assert_exact();
@@ -61,7 +60,7 @@ fn trends_follow_every_change_with_and_without_derived_rows() {
 
 #[test]
 fn a_flood_of_posts_neither_displaces_a_trend_nor_is_read() {
-    let mut site = Site::new(limits::VERSION_10, 4);
+    let mut site = Site::new(10, 4);
     for words in ["#a", "#b", "#c", "#d"] {
         let post = site.run(1, say(words));
         site.run_all([(2, say(words)), (2, mark(Collection::Like, &post)), (3, mark(Collection::Like, &post))]);
@@ -82,7 +81,7 @@ fn a_flood_of_posts_neither_displaces_a_trend_nor_is_read() {
 
 #[test]
 fn newcomers_lift_nothing_once_the_site_is_established() {
-    let mut site = Site::new(limits::VERSION_14, 4);
+    let mut site = Site::new(14, 4);
     site.host.wall.0 += 6 * micros(DAY);
     site.run_all((10..20).map(|who| (who, register(who))));
     let good = site.run(1, say("good #tea"));

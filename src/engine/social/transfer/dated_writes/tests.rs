@@ -1,15 +1,15 @@
 //! Imported posts and other writes that keep their original time.
 
 use crate::replica::rows::Table;
-use crate::service::admission::AdmissionRules;
-use crate::service::commit::Write;
-use crate::service::snapshot;
+use crate::replica::snapshot;
+use crate::service;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, lock, mark, merge, new_post, replica_of, reply, text};
 use crate::service::testing::host::{Host, refused, user};
+use crate::social::context::AdmissionRules;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_base::{build, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::Value;
@@ -26,12 +26,12 @@ const NOW: u64 = 1_780_000_000_000_000;
 fn upgraded_club() -> Host {
     let mut host = club();
     host.wall = Wall(NOW);
-    host.write(Write::RaiseVersion(limits::VERSION_7));
+    host.write(Write::RaiseVersion(7));
     host
 }
 
 fn dated(micros: u64, post: NewPost) -> NewPost {
-    build!(NewPost { created: Some(Hlc::at(Wall(micros))), ..post })
+    NewPost { created: Some(Hlc::at(Wall(micros))), ..post }
 }
 
 fn public(micros: u64, words: &str) -> NewPost {
@@ -49,13 +49,13 @@ fn imported_posts_are_listed_at_their_time_and_never_streamed() {
         assert_eq!(host.sees(BOB, timeline), ["first", "second", "today"]);
     }
     let streamed = |host: &Host| -> Vec<String> {
-        let events = host.events(BOB, Scope::All, StreamKind::Home, &start);
+        let events = host.events(BOB, StreamKind::Home, &start);
         events.into_iter().filter_map(StreamEvent::into_post).map(|post| post.text).collect()
     };
     assert_eq!(streamed(&host), ["today"]);
     host.write(Write::Truncate(host.store_state().vector));
     assert_eq!(streamed(&host), ["today"], "from the tables");
-    let query = build!(PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(Timeline::Public, 1) });
+    let query = PostsQuery { since: Some(VersionVector::new()), ..PostsQuery::newest(Timeline::Public, 1) };
     let QueryResponse::Posts { posts, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
     assert_eq!(posts[0].text, "today", "a cursor after an imported post would have skipped it");
 }
@@ -64,7 +64,7 @@ fn imported_posts_are_listed_at_their_time_and_never_streamed() {
 fn posts_of_one_time_get_different_ids_and_a_partition_doubles_none() {
     let mut one = upgraded_club();
     let mut other = replica_of(&one);
-    other.write(Write::RaiseVersion(limits::VERSION_7));
+    other.write(Write::RaiseVersion(7));
     for host in [&mut one, &mut other] {
         for (who, words) in [(ANN, "ann's"), (BOB, "bob's"), (ANN, "ann's")] {
             host.request(who, "same", Operation::Post(public(THEN, words))).unwrap();
@@ -110,7 +110,7 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
     let post = host.publish(CAT, public(THEN, "boosted"));
     let boost = |value| dated_record(Operation::set_post(Collection::Boost, post.clone(), value));
     assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NeedsUpgrade);
-    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.write(Write::RaiseVersion(9));
     assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NotOperator);
     let start = host.store_state().vector;
     host.publish(ANN, new_post(Visibility::Public, "today"));
@@ -120,14 +120,14 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
     }
     let by_log = replica_of(&host);
     let mut by_snapshot = Host::new("c", NOW);
-    let chunk = snapshot::read_chunk(&host.rows, &[], usize::MAX);
+    let chunk = service::read_chunk(&host.rows, &[], usize::MAX);
     let vector = host.store_state().vector;
     by_snapshot.write(Write::Snapshot(snapshot::Part { at: Vec::new(), bytes: chunk.bytes, next: chunk.next, vector }));
     for other in [by_log, by_snapshot] {
         assert_eq!(other.rows.table(Table::Topics), host.rows.table(Table::Topics));
         assert_eq!(other.store_state().digest, host.store_state().digest);
         assert_eq!(other.sees(BOB, Timeline::Home), ["boosted", "today"]);
-        let events = other.events(BOB, Scope::All, StreamKind::Home, &start).into_iter();
+        let events = other.events(BOB, StreamKind::Home, &start).into_iter();
         assert_eq!(events.filter_map(StreamEvent::into_post).map(|post| post.text).collect::<Vec<_>>(), ["today"]);
     }
 }
@@ -135,7 +135,7 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
 #[test]
 fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.write(Write::RaiseVersion(9));
     host.run(DAN, Operation::follow("ann"));
     host.run(ANN, lock(Value::On));
     let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
@@ -148,7 +148,7 @@ fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
 #[test]
 fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arrival() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(limits::VERSION_9));
+    host.write(Write::RaiseVersion(9));
     let boosted = host.publish(CAT, public(THEN - 9, "boosted"));
     host.publish(ANN, public(THEN + 2, "before the cursor"));
     let start = host.store_state().vector;
@@ -162,8 +162,7 @@ fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arri
         let mut since = start.clone();
         let mut found = Vec::new();
         for _ in 0..6 {
-            let query =
-                build!(PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) });
+            let query = PostsQuery { since: Some(since), ..PostsQuery::newest(Timeline::HomeWithHistory, limit) };
             let QueryResponse::Posts { posts, cursor, .. } = host.response(BOB, Query::Posts(query)) else { panic!() };
             found.extend(posts.first().map(|post| post.text.clone()));
             since = posts.first().map_or(cursor, |post| post.cursor.clone());
@@ -181,15 +180,14 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
     let [short, long] = gaggle_base::id::RequestId::FORMS.map(|form| form(uuid).to_string());
     for (taken, id) in [("news", "news"), (&*short, &*long), (&*long, &*uuid.simple().to_string())] {
         let mut host = upgraded_club();
-        host.write(Write::RaiseVersion(limits::VERSION_10));
+        host.write(Write::RaiseVersion(10));
         host.rules = AdmissionRules::of_import();
         host.request(ANN, taken, Operation::Post(public(THEN - 5_000, "here"))).unwrap();
         let post = PostId { author: user(ANN), request: id.parse().unwrap() };
         let Operation::Revision(revision) = Operation::delete(post.clone()) else { panic!() };
         let at = Hlc::at(Wall(THEN + 9));
         let write = DatedWrite::Tombstone(revision);
-        let delete =
-            Operation::Dated(build!(Dated { post_created: Some(Wall(THEN)), ..Dated::from_parts(at, write) }).into());
+        let delete = Operation::Dated(Dated { post_created: Some(Wall(THEN)), ..Dated::from_parts(at, write) }.into());
         assert_eq!(refused(host.try_run(ANN, delete.clone())), ErrorCode::IdReused);
         for _ in 0..2 {
             host.request(ANN, id, Operation::Post(public(THEN, "imported"))).unwrap();
@@ -211,7 +209,7 @@ fn dated_delete(micros: u64, post: &PostId, parent: Option<&PostId>) -> Dated {
 #[test]
 fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     host.rules = AdmissionRules::of_import();
     let native = new_post(Visibility::Public, "native");
     let hashed = format!("app-{}", user(ANN));
@@ -231,27 +229,21 @@ fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
 #[test]
 fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_audience() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(limits::VERSION_10));
+    host.write(Write::RaiseVersion(10));
     host.rules = AdmissionRules::of_import();
     let root = host.publish(ANN, public(THEN, "root"));
     let gone = PostId { author: user(ANN), request: "gone".parse().unwrap() };
     let leaf = host.publish(ANN, dated(THEN + 5, reply(&gone, Visibility::Public, "leaf")));
     let post_restriction = Some((Visibility::Private, vec![user(CAT)]));
-    host.run(
-        ANN,
-        Operation::Dated(build!(Dated { post_restriction, ..dated_delete(THEN + 9, &gone, Some(&root)) }).into()),
-    );
+    host.run(ANN, Operation::Dated(Dated { post_restriction, ..dated_delete(THEN + 9, &gone, Some(&root)) }.into()));
     for (post, alone) in [(root, "root"), (leaf.clone(), "leaf")] {
         let seen = [BOB, CAT, DAN].map(|who| host.sees(who, Timeline::Thread(post.clone())).join(" "));
         assert_eq!(seen, ["root leaf", "root leaf", alone]);
     }
     assert_eq!(host.view(DAN, &leaf).unwrap().details.reply_to, None);
-    let exported = [Scope::All, Scope::Unrestricted].map(|scope| {
-        let response = host.evaluate(
-            gaggle_protocol::model::record::operator_id(),
-            scope,
-            Query::Export(ExportCursor::default(), scope),
-        );
+    let exported = [Scope::All, Scope::Public].map(|scope| {
+        let response =
+            host.evaluate(gaggle_protocol::model::record::operator_id(), Query::Export(ExportCursor::default(), scope));
         let Ok(QueryResponse::Exported { mut items, .. }) = response else { panic!("{response:?}") };
         items.pop().filter(|item| item.about == "gone").map(|item| item.post_recipients)
     });

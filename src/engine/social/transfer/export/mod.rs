@@ -28,8 +28,6 @@ use crate::social::timelines::{self, repair_notices};
 use crate::social::transfer::imported_ids;
 use crate::social::viewer::{Follows, Viewer};
 use crate::social::{dates, moderation};
-use gaggle_base::build;
-use gaggle_base::capability;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_base::limits;
@@ -39,11 +37,11 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{PostId, Restriction, Revision};
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
+use gaggle_protocol::model::remote::FEDERATED_SINCE;
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem, TablePlace};
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::personal::{FilterRule, ListMember};
-use gaggle_protocol::unknown_variant;
 
 /// One page of the entries after a cursor.
 pub(crate) fn read(
@@ -64,21 +62,22 @@ pub(crate) fn read(
         cursor.tables = Some(TablePlace { upto: view.upto.clone(), list: 0, key: Vec::new() });
     }
     let mut page =
-        Page { viewer: Viewer::new(view, user, scope).moderating(), items: Vec::new(), bytes: 0, scanned: 0 };
+        Page { viewer: Viewer::new(view, user).within(scope).moderating(), items: Vec::new(), bytes: 0, scanned: 0 };
     if cursor.tables.is_some() {
         tables::walk(view, &mut cursor, &mut page);
     } else {
         page.read_log(&mut cursor);
     }
     let more = cursor.tables.is_some() || !cursor.held.covers(view.upto);
-    Ok(QueryResponse::new_exported(page.items, cursor, more))
+    Ok(QueryResponse::Exported { items: page.items, cursor, more })
 }
 
 /// The account and payload with which an entry is exported, if it is.
 ///
 /// Of credentials, only the revocation of a first key is exported: an import would otherwise accept that key again.
 fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
-    let revocation = |user| Payload::Record(Record::from_parts(Collection::Device, RecordKey::Id(user), Value::Off));
+    let revocation =
+        |user| Payload::Record(Record { collection: Collection::Device, key: RecordKey::Id(user), value: Value::Off });
     match &payload {
         Payload::Record(record @ Record { key: RecordKey::Id(account), .. }) if record.is_lockout() => {
             Some((*account, revocation(*account)))
@@ -86,7 +85,6 @@ fn exported(user: UserId, payload: Payload) -> Option<(UserId, Payload)> {
         Payload::Record(record) if !record.collection.is_exported() && payload != revocation(user) => None,
         Payload::Trim(_) => None,
         Payload::Register(_) | Payload::Post(_) | Payload::Revision(_) | Payload::Record(_) => Some((user, payload)),
-        _ => unknown_variant(),
     }
 }
 
@@ -98,7 +96,7 @@ fn without_remote(rows: &dyn Rows, user: UserId, id: &RequestId, mut payload: Pa
     if activity_id::parse(id).is_some() && names::registration(rows, user).is_none() {
         return None;
     }
-    if !records::is_in_use(rows, Collection::RemoteHandle) && payload.since() < capability::FEDERATION {
+    if !records::is_in_use(rows, Collection::RemoteHandle) && payload.since() < FEDERATED_SINCE {
         return Some(payload);
     }
     let is_remote = |user: UserId| names::is_remote(rows, user);
@@ -128,7 +126,6 @@ fn without_remote(rows: &dyn Rows, user: UserId, id: &RequestId, mut payload: Pa
             return None;
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => {}
-        _ => unknown_variant(),
     }
     (!is_remote(user)).then_some(payload)
 }
@@ -144,7 +141,6 @@ fn has_ended(rows: &dyn Rows, user: UserId, payload: &Payload) -> bool {
         Payload::Post(_) => true,
         Payload::Revision(revision) => !revision.change.is_delete(),
         Payload::Register(_) | Payload::Trim(_) => false,
-        _ => unknown_variant(),
     };
     ends && moderation::deleted_at(rows, user).is_some()
 }
@@ -181,7 +177,6 @@ fn restriction(rows: &dyn Rows, payload: &Payload) -> Option<Restriction> {
             posts::restriction(rows, post)
         }
         Payload::Register(_) | Payload::Record(_) | Payload::Trim(_) => None,
-        _ => unknown_variant(),
     }
 }
 
@@ -234,7 +229,7 @@ impl Page<'_> {
         if has_ended(view.rows, user, &payload) {
             return;
         }
-        if self.viewer.scope == Scope::Unrestricted
+        if self.viewer.scope == Scope::Public
             && let Payload::Record(Record { collection, .. }) = &payload
             && (collection.is_scheduled() || collection.has(Flag::Confidential))
         {
@@ -244,7 +239,7 @@ impl Page<'_> {
         if edits_missing_post(view.rows, &payload) || !self.viewer.may_know(user, restriction.as_ref()) {
             return;
         }
-        if !self.is_admitted(user, &payload) || (is_private_boost && self.viewer.scope == Scope::Unrestricted) {
+        if !self.is_admitted(user, &payload) || (is_private_boost && self.viewer.scope == Scope::Public) {
             return;
         }
         if let Payload::Post(post) = &mut payload {
@@ -260,7 +255,7 @@ impl Page<'_> {
         }
         // A post that retention has forgotten may have been restricted.
         if let Payload::Record(Record { key: RecordKey::Post(post), value: Value::On, .. }) = &payload
-            && self.viewer.scope == Scope::Unrestricted
+            && self.viewer.scope == Scope::Public
             && posts::request(view.rows, post).is_none()
         {
             return;
@@ -277,7 +272,7 @@ impl Page<'_> {
         self.bytes += timelines::item_bytes(rows::encode(&(&payload, &post_recipients)).len(), 2 * view.upto.len());
         let post_created = deleted(&payload).and_then(|post| imported_ids::ambiguous_date(view.rows, post));
         let is_pending = follows::is_pending(view.rows, cursor, user, &payload).then_some(true);
-        self.items.push(build!(ExportItem {
+        self.items.push(ExportItem {
             post_recipients,
             post_created,
             is_private_boost: is_private_boost.then_some(true),
@@ -286,7 +281,7 @@ impl Page<'_> {
             about,
             restricted,
             ..ExportItem::from_parts(at, user, name, request, payload, cursor.clone())
-        }));
+        });
     }
 
     /// Whether a later write has replaced, cleared or ended this value. No reader sees it any more.

@@ -14,7 +14,6 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::{Kind, Payload};
 use gaggle_protocol::model::record::{Record, RecordKey, operator_id};
 use gaggle_protocol::model::requests::export::{ExportCursor, TablePlace};
-use gaggle_protocol::unknown_variant;
 
 /// One walk over a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +51,6 @@ fn pass_of(view: View<'_>, item: &Item, payload: &Payload) -> Pass {
         Payload::Post(_) => return Pass::Posts,
         Payload::Revision(_) => return Pass::Revisions,
         Payload::Record(record) => record,
-        _ => unknown_variant(),
     };
     let is_pending = |followee| {
         let follows = Follows::new(view);

@@ -2,7 +2,6 @@
 
 use crate::wire::client::RequestBody;
 use crate::wire::golden::{Sample, sample, user};
-use gaggle_base::build;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::PostId;
@@ -14,15 +13,11 @@ use gaggle_protocol::model::users::admin::{
 
 pub(super) fn samples() -> Vec<Sample> {
     let query = |name, query| sample(name, RequestBody::Query(Query::Admin(query)));
-    let record = |name, collection, key: RecordKey, value| sample(name, Record::from_parts(collection, key, value));
-    let range = build!(TimeRange { before: Some(Hlc(400)), limit: 20, ..TimeRange::ALL });
-    let accounts = build!(AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() });
-    let reports = build!(ReportFilter {
-        is_resolved: Some(false),
-        by: Some("ann".into()),
-        about: None,
-        ..ReportFilter::default()
-    });
+    let record = |name, collection, key: RecordKey, value| sample(name, Record { collection, key, value });
+    let range = TimeRange { before: Some(Hlc(400)), limit: 20, ..TimeRange::ALL };
+    let accounts = AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() };
+    let reports =
+        ReportFilter { is_resolved: Some(false), by: Some("ann".into()), about: None, ..ReportFilter::default() };
     let report = Report {
         account: user(),
         posts: vec![PostId { author: user(), request: "a".parse().unwrap() }],

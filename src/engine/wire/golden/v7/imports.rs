@@ -2,15 +2,14 @@
 
 use crate::wire::client::RequestBody;
 use crate::wire::golden::{Sample, sample};
-use gaggle_base::build;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{NewPost, Post, PostExtension};
 use gaggle_protocol::model::requests::operation::Operation;
 
 pub(super) fn samples() -> Vec<Sample> {
-    let new = build!(NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) });
-    let extension = build!(PostExtension { created: new.created, ..PostExtension::default() });
+    let new = NewPost { created: Some(Hlc(400)), ..NewPost::new("old".parse().unwrap()) };
+    let extension = PostExtension { created: new.created, ..PostExtension::default() };
     let post = Post::from_parts(new.text.clone(), extension);
     let execute = RequestBody::Execute { id: "a".parse().unwrap(), op: Operation::Post(new), ack: None };
     vec![sample("Post.created", Payload::Post(post)), sample("Execute.created", execute)]

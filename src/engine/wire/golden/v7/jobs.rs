@@ -16,10 +16,7 @@ use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn record(collection: Collection, value: Value) -> Sample {
-    sample(
-        &format!("Record.{collection:?}"),
-        Payload::Record(Record::from_parts(collection, RecordKey::Id(user()), value)),
-    )
+    sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key: RecordKey::Id(user()), value }))
 }
 
 pub(super) fn samples() -> Vec<Sample> {

@@ -17,7 +17,7 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn records() -> Vec<Sample> {
     let key = RecordKey::Account(user());
-    let page = QueryResponse::new_records(vec![(key.clone(), Hlc(400), Value::On)], Some(key.clone()));
+    let page = QueryResponse::Records { found: vec![(key.clone(), Hlc(400), Value::On)], next: Some(key.clone()) };
     vec![
         sample("Query.Records", RequestBody::Query(Query::Records(Collection::Mute, Some(key)))),
         sample("Queried.Records", Response::Queried(page)),

@@ -3,7 +3,6 @@
 use crate::wire::client::{RequestBody, Response};
 use crate::wire::golden::tagged::{post_id, post_view, text};
 use crate::wire::golden::{Sample, sample};
-use gaggle_base::build;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::job::{Job, Task};
@@ -20,44 +19,40 @@ use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
 use gaggle_protocol::model::users::account::Profile;
 
 fn poll() -> Box<Poll> {
-    Box::new(build!(Poll { multiple: true, ..Poll::new(&["a".into(), "b".into()], 300) }))
+    Box::new(Poll { multiple: true, ..Poll::new(&["a".into(), "b".into()], 300) })
 }
 
 fn preview() -> LinkPreview {
-    build!(LinkPreview {
+    LinkPreview {
         url: "https://a.example".into(),
         title: "t".into(),
         description: "d".into(),
         site: "s".into(),
         image: None,
         ..LinkPreview::default()
-    })
+    }
 }
 
 fn writes() -> Vec<Sample> {
     let quote = Some(post_id());
     let quote_policy = Some(QuotePolicy::Followers);
-    let op = Operation::Post(build!(NewPost {
-        poll: Some(poll()),
-        quote: quote.clone(),
-        quote_policy,
-        ..NewPost::new(text())
-    }));
-    let extension = build!(PostExtension { poll: Some(poll()), quote, quote_policy, ..PostExtension::default() });
-    let change = build!(Change { text: Some(text()), poll: Some(poll()), ..Change::default() });
+    let op =
+        Operation::Post(NewPost { poll: Some(poll()), quote: quote.clone(), quote_policy, ..NewPost::new(text()) });
+    let extension = PostExtension { poll: Some(poll()), quote, quote_policy, ..PostExtension::default() };
+    let change = Change { text: Some(text()), poll: Some(poll()), ..Change::default() };
     let record = |collection: Collection, value| {
-        let record = Record::from_parts(collection, RecordKey::Post(post_id()), value);
+        let record = Record { collection, key: RecordKey::Post(post_id()), value };
         sample(&format!("Payload.{collection:?}"), Payload::Record(record))
     };
     let job = |name, task| {
         let key = RecordKey::Id(post_id().author);
         let value = Value::of(&Job::new(task, Wall(9)));
-        sample(name, Payload::Record(Record::from_parts(Collection::Job, key, value)))
+        sample(name, Payload::Record(Record { collection: Collection::Job, key, value }))
     };
     vec![
         sample("Execute.Poll", RequestBody::Execute { id: post_id().request, op, ack: None }),
         sample("Payload.Poll", Payload::Post(Post::from_parts(text(), extension))),
-        sample("Payload.PollEdit", Payload::Revision(Revision::from_parts(post_id(), change))),
+        sample("Payload.PollEdit", Payload::Revision(Revision { post: post_id(), change })),
         record(Collection::Vote, Value::of(&Vote { poll: poll().fingerprint(), choices: vec![0, 1] })),
         job("Job.EndPoll", Task::EndPoll(post_id(), post_id().author, Wall(9), Hlc(400))),
         job("Job.Preview", Task::Preview(post_id(), preview().url, Hlc(400))),
@@ -70,13 +65,9 @@ fn writes() -> Vec<Sample> {
 
 fn reads() -> Vec<Sample> {
     let mut post = post_view();
-    let view =
-        build!(PollView { poll: *poll(), ends: Wall(9), voters: 1, counts: Some(vec![1, 0]), ..PollView::default() });
-    let quote = build!(Quote {
-        created: Some(Hlc(400)),
-        post: Some(Box::new(post_view())),
-        ..Quote::from_parts(QuoteState::Accepted)
-    });
+    let view = PollView { poll: *poll(), ends: Wall(9), voters: 1, counts: Some(vec![1, 0]), ..PollView::default() };
+    let quote =
+        Quote { created: Some(Hlc(400)), post: Some(Box::new(post_view())), ..Quote::from_parts(QuoteState::Accepted) };
     let details = &mut post.details;
     details.poll = Some(Box::new(view));
     details.quote = Some(quote);
@@ -84,13 +75,13 @@ fn reads() -> Vec<Sample> {
     details.quote_policy = Some(QuotePolicy::Public);
     details.may_quote = Some(true);
     details.quotes = Some(2);
-    let days = vec![build!(Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4, ..Activity::default() })];
-    let trend = build!(Trend { preview: Some(preview()), ..Trend::from_parts("tea".into(), days.clone()) });
+    let days = vec![Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4, ..Activity::default() }];
+    let trend = Trend { preview: Some(preview()), ..Trend::from_parts("tea".into(), days.clone()) };
     let query = |name, query| sample(name, RequestBody::Query(query));
     let response = |name, response| sample(name, Response::Queried(response));
     vec![
         query("Query.Quotes", Query::Posts(PostsQuery::newest(Timeline::Quotes(post_id()), 20))),
-        query("Query.Trends", Query::new_trends(TrendKind::Links, Wall(9), 1, 2)),
+        query("Query.Trends", Query::Trends { kind: TrendKind::Links, now: Wall(9), offset: 1, limit: 2 }),
         query("Query.Suggestions", Query::Suggestions(5)),
         query("Query.Activity", Query::Activity(Wall(9))),
         response("Queried.Embeds", QueryResponse::new_posts(vec![post.clone()], false, post.cursor)),

@@ -53,7 +53,6 @@ async fn serve_stream(shared: Arc<Shared>, client: ClientId, pipe: DuplexStream)
     let (mut receive, mut send) = split(pipe);
     let feed = shared.next_feed();
     let opened = match FrameReader::new(&mut receive).read().await {
-        Ok(Some(ClientFrame::Follow { list, token, since })) => Input::FeedOpened { client, feed, list, token, since },
         Ok(Some(ClientFrame::Subscribe { key, kind, token, since })) => {
             Input::StreamOpened { client, feed, key, kind, token, since }
         }

@@ -3,12 +3,13 @@
 use super::*;
 use crate::runtime::testing::{End, PATIENCE, pair, soon};
 use gaggle_base::id::{Origin, Seq, SessionToken, VersionVector};
-use gaggle_engine::service::query::{LiveList, Question};
 use gaggle_engine::wire::Versions;
 use gaggle_engine::wire::client::{Request, RequestBody};
 use gaggle_engine::wire::multiplex::MultiplexFrame;
 use gaggle_net::{ClientEndpoint, CloseReason, FrameSender, Identity};
-use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::query::PostsQuery;
+use gaggle_protocol::model::requests::query::Timeline;
+use gaggle_protocol::model::requests::query::{Query, StreamKind};
 
 /// A client that has said `Hello`.
 struct Caller {
@@ -43,13 +44,14 @@ fn bytes(frame: &ClientFrame) -> Vec<u8> {
 }
 
 fn request(number: u64, name: String) -> ClientFrame {
-    let body = RequestBody::Ask(Question::Timeline {
-        of: Some(name).into(),
+    let body = RequestBody::Query(Query::Posts(PostsQuery {
+        of: Timeline::By(name),
         limit: 1,
         since: None,
         before: None,
         after: None,
-    });
+        floor: None,
+    }));
     ClientFrame::Request(Request { number, token: SessionToken::default(), key: None, body })
 }
 
@@ -118,7 +120,8 @@ async fn a_feed_is_not_opened_by_a_frame_over_the_limit() {
     let (_, _frames) = opened(&mut end).await;
     let origin = |incarnation| Origin { host: end.shared.host, incarnation };
     let since: VersionVector = (0..27_000).map(|number| (origin(number), Seq(1))).collect();
-    let follow = bytes(&ClientFrame::Follow { list: LiveList::Home.into(), token: SessionToken::default(), since });
+    let follow =
+        bytes(&ClientFrame::Subscribe { key: None, kind: StreamKind::Home, token: SessionToken::default(), since });
     assert!(follow.len() > limits::CLIENT_FRAME_BYTES_MAX + frame::PREFIX_BYTES);
     let (mut send, mut receive) = soon(caller.link.open_bi()).await.unwrap();
     // The server may stop the stream before the whole frame is written.
@@ -180,8 +183,9 @@ async fn one_feed_too_many_on_a_connection_is_refused() {
     let [mut end, _other] = pair();
     let caller = Caller::new(&end).await;
     let (client, _frames) = opened(&mut end).await;
-    let follow = bytes(&ClientFrame::Follow {
-        list: LiveList::Home.into(),
+    let follow = bytes(&ClientFrame::Subscribe {
+        key: None,
+        kind: StreamKind::Home,
         token: SessionToken::default(),
         since: VersionVector::new(),
     });

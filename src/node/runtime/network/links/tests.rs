@@ -4,7 +4,7 @@ use super::*;
 use crate::runtime::testing::{End, pair, soon};
 use gaggle_base::id::{Digest, Epoch, Origin, Seq};
 use gaggle_base::time::Hlc;
-use gaggle_engine::service::snapshot::Part;
+use gaggle_engine::replica::snapshot::Part;
 use gaggle_engine::wire::heartbeat::{Duty, Fitness, PrimaryStatus};
 use gaggle_engine::wire::peer::SenderMessage;
 use gaggle_net::CloseReason;

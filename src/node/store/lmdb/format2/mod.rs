@@ -14,7 +14,7 @@ use heed::{Database, RoTxn, RwTxn};
 use super::packed::{KEY_BYTES_MAX, damaged};
 use super::seal::{load_state, save_state};
 pub(super) use block::{Block, Row};
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The tables that may have such blocks.
 pub(super) const TABLES: [Table; 3] = [Table::Requests, Table::Posts, Table::Topics];

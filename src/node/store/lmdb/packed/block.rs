@@ -5,7 +5,7 @@
 
 use super::group::checksum;
 use gaggle_base::convert;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The space for groups and their part of the directory. LMDB gives a value of over 2 KiB a page of its own, with a header of
 /// 16 bytes. A larger group has a block to itself.

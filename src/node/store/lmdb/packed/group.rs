@@ -6,7 +6,7 @@
 
 use super::codec::{self, RUN};
 use gaggle_base::convert::to_usize;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The bytes of a row's lengths.
 pub(super) const ROW_HEAD_BYTES: usize = 6;

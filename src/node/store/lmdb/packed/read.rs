@@ -12,7 +12,8 @@ use super::group::Group;
 use super::lookups::Lookups;
 use super::recent::{Point, Span};
 use crate::store::lmdb::read_ahead::ReadAhead;
-use gaggle_engine::service::rows::{self, Table, Walk};
+use gaggle_engine::replica::rows;
+use gaggle_engine::replica::rows::{Table, Walk};
 
 /// The longest key of a packed row.
 pub(crate) const KEY_BYTES_MAX: usize = rows::KEY_BYTES_MAX - 1;

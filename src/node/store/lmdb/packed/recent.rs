@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::group::Group;
-use gaggle_engine::service::rows::Table;
+use gaggle_engine::replica::rows::Table;
 
 /// The groups that are kept of each table.
 const GROUPS_MAX: usize = 12;

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
 #[cbor(index_only)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum NotificationKind {
     /// A post mentions the viewer, or is addressed to the viewer.
     #[n(0)]
@@ -40,10 +39,10 @@ pub enum NotificationKind {
     /// Moderators have warned the viewer. The notification's `by` is the viewer.
     #[n(230)]
     Warning,
-    /// A post that the account has boosted was edited. Since cluster version 13.
+    /// A post that the account has boosted was edited.
     #[n(240)]
     Update,
-    /// A notice from the site, such as a report for the staff. Since cluster version 14.
+    /// A notice from the site, such as a report for the staff.
     #[n(136)]
     Site,
 }

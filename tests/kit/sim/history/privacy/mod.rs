@@ -16,9 +16,9 @@ use std::ops::AddAssign;
 
 use gaggle_base::id::{EntryId, HostId, UserId, VersionVector};
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::{Collection, Payload, Post, PostId, Record, RecordKey, Scope, Value, Visibility};
-use gaggle_engine::service::commit::StoreState;
-use gaggle_engine::service::entry::LogEntry;
+use gaggle_client::v2::{Collection, Payload, Post, PostId, Record, RecordKey, Value, Visibility};
+use gaggle_engine::replica::entry::Entry as LogEntry;
+use gaggle_engine::replica::meta::StoreState;
 
 use super::{Guarantee, Verdict, never};
 use graph::Graph;
@@ -135,10 +135,8 @@ pub struct Tally {
     pub permitted: u64,
     /// The same for streams.
     pub streamed: u64,
-    /// Times that a version 2 reader asked for a restricted post, or for its author's posts, and rightly did not get it.
+    /// Times that a reader asked for a restricted post, or for its author's posts, and rightly did not get it.
     pub withheld: u64,
-    /// The same for version 1 readers.
-    pub withheld_from_v1: u64,
     /// Times that a reader had to get another account's restricted post, and did.
     pub required: u64,
     /// Times that a follow could not be checked, because too many of its writes were in an unfinished snapshot.
@@ -159,7 +157,6 @@ impl AddAssign for Tally {
         self.permitted += other.permitted;
         self.streamed += other.streamed;
         self.withheld += other.withheld;
-        self.withheld_from_v1 += other.withheld_from_v1;
         self.required += other.required;
         self.unjudged += other.unjudged;
         self.commands += other.commands;
@@ -257,7 +254,7 @@ impl Privacy {
         let host = &self.discounted(host);
         for (entry, target) in admitted {
             // Accepting a reply or a like says that the post exists.
-            let mut check = Check::new(self, Reader { user: entry.user, scope: Scope::All }, host);
+            let mut check = Check::new(self, Reader { user: entry.user }, host);
             target.map_or(Ok(()), |post| check.require(post, Need::Content, "the target of an accepted write"))?;
         }
         Ok(())

@@ -10,18 +10,17 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{
-    Notification, PostId, PostView, Profile, Query, QueryResponse, Related, Scope, StreamEvent, Timeline, Visibility,
+    Notification, PostId, PostView, Profile, Query, QueryResponse, Related, StreamEvent, Timeline, Visibility,
 };
 
 use super::super::{Guarantee, Verdict, never};
 use super::graph::{Follow, Relation};
 use super::{HostState, Intent, KnownPost, Privacy, SECRET_TAG, Tally};
 
-/// An account, and the protocol that it reads with: [`Scope::Unrestricted`] is version 1.
+/// An account that reads.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Reader {
     pub(crate) user: UserId,
-    pub(crate) scope: Scope,
 }
 
 /// What a reader learns of a post.
@@ -38,7 +37,7 @@ impl Reader {
         let is_follower = relation.follow == Follow::InEffect && !relation.is_blocked;
         let is_in_audience =
             author == self.user || role == Role::Recipient || (visibility == Visibility::Private && is_follower);
-        let may_know = !visibility.is_restricted() || (self.scope == Scope::All && is_in_audience);
+        let may_know = !visibility.is_restricted() || is_in_audience;
         may_know && (need == Need::Existence || !relation.is_blocked)
     }
 }
@@ -61,7 +60,7 @@ impl Privacy {
     ) -> Verdict {
         let host = &self.discounted(host);
         // Gateways share these profiles among their users.
-        let anonymous = Reader { user: UserId::NOBODY, scope: Scope::Unrestricted };
+        let anonymous = Reader { user: UserId::NOBODY };
         let mut check =
             Check::new(self, if matches!(query, Some(Query::Profiles(_))) { anonymous } else { reader }, host);
         result.iter().try_for_each(|response| check.response(response))?;
@@ -102,7 +101,7 @@ impl<'a> Check<'a> {
     /// Whether the reader is not enough of a member for a post.
     fn is_kept_out(&self, author: UserId, intent: &Intent) -> bool {
         let is_visitor = self.reader.user == UserId::NOBODY;
-        (intent.is_for_members && (is_visitor || self.reader.scope != Scope::All))
+        (intent.is_for_members && is_visitor)
             || (is_visitor && self.history.choices.hides(self.host, author, intent.visibility))
     }
 
@@ -113,7 +112,7 @@ impl<'a> Check<'a> {
         let Some(by) = booster.filter(is_private).filter(|_| !post.visibility().is_restricted()) else { return Ok(()) };
         let follows = |relation: &Relation| relation.follow == Follow::InEffect;
         let may_follow = self.relations_between(*by, &self.host.sure).is_none_or(|all| all.iter().any(follows));
-        let is_allowed = self.reader.scope == Scope::All && (*by == self.reader.user || may_follow);
+        let is_allowed = *by == self.reader.user || may_follow;
         self.tally.private_boosts += u64::from(*by != self.reader.user);
         never(!is_allowed, Guarantee::P12, || format!("{:?} gets the followers-only boost {post:?}", self.reader))
     }
@@ -179,7 +178,6 @@ impl<'a> Check<'a> {
             StreamEvent::Deleted { post, .. } => self.require(post, Need::Existence, "a delete event"),
             StreamEvent::Gone { created, .. } => self.timestamp(*created, "a gone event"),
             StreamEvent::Notification { notification, .. } => self.notification(notification),
-            _ => never(true, Guarantee::Rules, || format!("the checker does not know {event:?}")),
         }
     }
 
@@ -188,10 +186,7 @@ impl<'a> Check<'a> {
         self.require(&id, Need::Content, route)?;
         self.boost(post)?;
         let KnownPost { intent, replies, .. } = &self.history.posts[&id];
-        // Version 1 gets the start of a long post, and never a restricted one.
-        let start =
-            |text| gaggle_protocol::model::text::start_of_long(text, "").filter(|_| !intent.visibility.is_restricted());
-        let is_written = intent.texts.iter().any(|text| *text == post.text || start(text).as_ref() == Some(&post.text));
+        let is_written = intent.texts.contains(&post.text);
         let has_other_text = self.history.is_member(id.author) && !is_written;
         never(post.visibility() != intent.visibility || has_other_text, Guarantee::P12, || {
             format!("{route} shows {intent:?} as {post:?}")
@@ -278,8 +273,7 @@ impl<'a> Check<'a> {
             *if post.intent.is_for_members { kept_for_members } else { kept_from_visitors } += 1;
         }
         let is_withheld = post.intent.visibility.is_restricted() && !self.may(id, Need::Content);
-        let Tally { withheld, withheld_from_v1, .. } = &mut self.tally;
-        *if self.reader.scope == Scope::All { withheld } else { withheld_from_v1 } += u64::from(is_withheld);
+        self.tally.withheld += u64::from(is_withheld);
     }
 
     /// Checks that a complete list of an author's posts hides nothing. It must contain each post that the reader may

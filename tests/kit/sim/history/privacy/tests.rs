@@ -33,15 +33,15 @@ fn history(visibility: Visibility, recipients: &[UserId], changes: &[(&str, Chan
     (history, id)
 }
 
-fn permits((history, id): &(Privacy, PostId), scope: Scope, need: Need, (sure, possible): (u64, u64)) -> bool {
+fn permits((history, id): &(Privacy, PostId), need: Need, (sure, possible): (u64, u64)) -> bool {
     let host = HostState { sure: upto(sure), possible: upto(possible), ..HostState::default() };
-    Check::new(history, Reader { user: READER, scope }, &host).require(id, need, "a test").is_ok()
+    Check::new(history, Reader { user: READER }, &host).require(id, need, "a test").is_ok()
 }
 
 /// Whether the reader may read a followers-only post after these changes.
 fn follower_reads(changes: &[Change]) -> bool {
     let changes: Vec<_> = ["a", "b", "c", "d", "e"].into_iter().zip(changes.iter().copied()).collect();
-    permits(&history(Visibility::Private, &[], &changes), Scope::All, Need::Content, (9, 9))
+    permits(&history(Visibility::Private, &[], &changes), Need::Content, (9, 9))
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn only_a_follow_in_effect_gives_access() {
 fn a_retried_follow_does_not_undo_a_removal() {
     let reads = |request| {
         let history = history(Visibility::Private, &[], &[("a", Follow), ("b", Unfollow), (request, Follow)]);
-        permits(&history, Scope::All, Need::Content, (3, 3))
+        permits(&history, Need::Content, (3, 3))
     };
     assert_eq!([reads("a"), reads("c")], [false, true]);
 }
@@ -81,24 +81,22 @@ fn a_retried_follow_does_not_undo_a_removal() {
 #[test]
 fn an_unfollow_counts_once_the_host_holds_it() {
     let history = history(Visibility::Private, &[], &[("a", Follow), ("b", Unfollow)]);
-    let reads = |held| permits(&history, Scope::All, Need::Content, held);
+    let reads = |held| permits(&history, Need::Content, held);
     assert_eq!([(0, 0), (0, 2), (1, 1), (1, 2), (2, 2)].map(reads), [false, true, true, true, false]);
 }
 
 #[test]
-fn a_direct_post_is_for_its_recipients_and_never_for_version_1() {
-    let reads = |recipients, scope| {
-        permits(&history(Visibility::Direct, recipients, &[("a", Follow)]), scope, Need::Existence, (1, 1))
-    };
-    assert!(reads(&[READER], Scope::All));
-    assert!(!reads(&[], Scope::All));
-    assert!(!reads(&[READER], Scope::Unrestricted));
+fn a_direct_post_is_only_for_its_recipients() {
+    let reads =
+        |recipients| permits(&history(Visibility::Direct, recipients, &[("a", Follow)]), Need::Existence, (1, 1));
+    assert!(reads(&[READER]));
+    assert!(!reads(&[]));
 }
 
 #[test]
 fn a_blocked_recipient_may_know_of_a_post_but_not_read_it() {
     let history = history(Visibility::Direct, &[READER], &[("a", Block)]);
-    assert_eq!([Need::Existence, Need::Content].map(|need| permits(&history, Scope::All, need, (1, 1))), [true, false]);
+    assert_eq!([Need::Existence, Need::Content].map(|need| permits(&history, need, (1, 1))), [true, false]);
 }
 
 #[test]
@@ -106,7 +104,7 @@ fn a_lookup_outside_the_audience_must_fail_like_one_of_a_missing_post() {
     let (mut history, id) = history(Visibility::Private, &[], &[]);
     let query = Query::Posts(PostsQuery::newest(Timeline::One(id), 1));
     let mut broken = |result: Result<QueryResponse, Refusal>| {
-        let reader = Reader { user: READER, scope: Scope::All };
+        let reader = Reader { user: READER };
         history
             .on_response(reader, &HostState::default(), Some(&query), result.as_ref())
             .err()
@@ -123,7 +121,7 @@ fn after_a_fork_only_the_writes_of_the_forked_host_are_in_doubt() {
         history.falsified = Some(Falsified::OriginsOf(forked.parse().unwrap()));
         history.made = upto(2);
         let host = history.discounted(&HostState { sure: upto(2), ..HostState::default() }).into_owned();
-        let reader = Reader { user: READER, scope: Scope::All };
+        let reader = Reader { user: READER };
         Check::new(&history, reader, &host).require(&id, Need::Content, "a test").is_ok()
     };
     let blocked = &[("a", Follow), ("b", Block)][..];

@@ -323,7 +323,7 @@ fn p8_a_feed_has_no_gap() {
         let mut script = Script::new();
         script.history.on_feed_begun(0, &[], &vector(0));
         let entries = [script.write(0, "a", post("a"), 1), script.write(0, "b", post("b"), 2)];
-        let posts: Vec<ShownPost> = delivered.iter().map(|index| script.shown(0, &entries[*index])).collect();
+        let posts: Vec<PostView> = delivered.iter().map(|index| script.shown(0, &entries[*index])).collect();
         assert_eq!(script.deliver(0, &posts, 2), Ok(()));
         broken(script.history.on_moment(&healthy()))
     };

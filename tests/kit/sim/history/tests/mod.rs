@@ -7,16 +7,19 @@ mod people;
 use gaggle_base::id::{Digest, EntryId, Epoch, Origin, PublicKey, RequestId, Seq, SessionToken, UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_base::topology::AckLevel;
-use gaggle_engine::service::admission::Accepted;
-use gaggle_engine::service::commit::StoreState;
-use gaggle_engine::service::entry::{Entry, Timestamp};
-use gaggle_engine::service::kind::Payload;
-use gaggle_engine::service::post::{Post, PostId};
-use gaggle_engine::service::query::{Answer, FeedItem, ShownPost};
-use gaggle_engine::service::register::Register;
-use gaggle_engine::service::revision::Revision;
-use gaggle_engine::service::set::{Set, Setting, Subject, Value};
+use gaggle_engine::replica::meta::StoreState;
+use gaggle_engine::social::tables::schema::Entry;
 use gaggle_engine::wire::client::Written;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Change;
+use gaggle_protocol::model::posts::post::Revision;
+use gaggle_protocol::model::posts::post::{Post, PostId};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::accepted::Accepted;
+use gaggle_protocol::model::requests::response::{PostView, QueryResponse, StreamEvent};
+use gaggle_protocol::model::users::account::Register;
+use gaggle_protocol::order::Timestamp;
 
 use super::{CallFacts, Facts, Guarantee, History, Memory, PAGE_POSTS, Session, UserOp, Verdict, Walk};
 
@@ -60,33 +63,34 @@ impl Script {
         self.clock += 1;
         let followee = |whom: usize| UserId::of(&self.history.people[whom].key);
         let op = match &asked.want {
-            UserOp::Post { text } => Payload::Post(Post::new(text.parse().unwrap())),
-            UserOp::Join(whom) => Payload::Set(Set {
-                setting: Setting::Join,
-                subject: Subject::Person(followee(*whom)),
+            UserOp::Post { text } => Payload::Post(Post::from_parts(text.parse().unwrap(), Default::default())),
+            UserOp::Join(whom) => Payload::Record(Record {
+                collection: Collection::Follow,
+                key: RecordKey::Account(followee(*whom)),
                 value: Value::On,
             }),
-            UserOp::Leave(whom) => Payload::Set(Set {
-                setting: Setting::Join,
-                subject: Subject::Person(followee(*whom)),
+            UserOp::Leave(whom) => Payload::Record(Record {
+                collection: Collection::Follow,
+                key: RecordKey::Account(followee(*whom)),
                 value: Value::Off,
             }),
             UserOp::Like(post) => {
-                let subject = Subject::Post(self.post_id(post));
-                Payload::Set(Set { setting: Setting::Like, subject, value: Value::On })
+                let subject = RecordKey::Post(self.post_id(post));
+                Payload::Record(Record { collection: Collection::Like, key: subject, value: Value::On })
             }
             UserOp::Unlike(post) => {
-                let subject = Subject::Post(self.post_id(post));
-                Payload::Set(Set { setting: Setting::Like, subject, value: Value::Off })
+                let subject = RecordKey::Post(self.post_id(post));
+                Payload::Record(Record { collection: Collection::Like, key: subject, value: Value::Off })
             }
             UserOp::Edit { post, text } => {
                 let post = self.post_id(post);
                 let text = Some(text.parse().unwrap());
-                Payload::Revision(Revision { post, text, presentation: None })
+                Payload::Revision(Revision { post, change: Change { text, presentation: None, ..Change::default() } })
             }
-            UserOp::Delete(post) => {
-                Payload::Revision(Revision { post: self.post_id(post), text: None, presentation: None })
-            }
+            UserOp::Delete(post) => Payload::Revision(Revision {
+                post: self.post_id(post),
+                change: Change { text: None, presentation: None, ..Change::default() },
+            }),
             UserOp::Register | UserOp::Timeline | UserOp::Page { .. } | UserOp::Users | UserOp::Member => {
                 let person = &self.history.people[person];
                 Payload::Register(Register { key: person.key, name: person.name.parse().unwrap() })
@@ -95,7 +99,16 @@ impl Script {
         let id = EntryId { origin: origin(), seq: Seq(seq) };
         let hlc = Hlc(self.clock);
         let user = self.user(person);
-        Entry { id, hlc, user, request: asked.id.clone(), after: VersionVector::new(), payload: op }
+        Entry {
+            id,
+            hlc,
+            user,
+            request: asked.id.clone(),
+            after: VersionVector::new(),
+            payload: op,
+            backdated: None,
+            is_late_act: false,
+        }
     }
 
     fn post_id(&self, post: &RequestId) -> PostId {
@@ -134,12 +147,12 @@ impl Script {
         entry
     }
 
-    fn shown(&self, person: usize, entry: &Entry) -> ShownPost {
+    fn shown(&self, person: usize, entry: &Entry) -> PostView {
         let Payload::Post(Post { text, .. }) = &entry.payload else { panic!("not a post: {entry:?}") };
         let timestamp = Timestamp { hlc: entry.hlc, origin: entry.id.origin };
         let author = self.history.people[person].name.clone();
         let text = text.to_string();
-        ShownPost {
+        PostView {
             id: entry.request.clone(),
             author,
             timestamp,
@@ -151,25 +164,33 @@ impl Script {
     }
 
     /// Returns a timeline to a user, from a host that holds the entries up to `upto`.
-    fn timeline(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
+    fn timeline(&mut self, person: usize, posts: Vec<PostView>, upto: u64) -> Verdict {
         let asked = self.call(person, "timeline", UserOp::Timeline);
         self.history.people[person].token.vector.merge(&vector(upto));
-        self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
+        self.history.on_answer(
+            person,
+            &asked,
+            &QueryResponse::Posts { posts, more: false, cursor: vector(upto), accounts: None },
+        )
     }
 
     /// Returns the next page of user 0's posts, from a host that holds the entries up to `upto`.
-    fn page(&mut self, person: usize, posts: Vec<ShownPost>, upto: u64) -> Verdict {
+    fn page(&mut self, person: usize, posts: Vec<PostView>, upto: u64) -> Verdict {
         let walk = self.history.people[person].walk.get_or_insert_with(|| Walk::of(0));
         let want = UserOp::Page { of: 0, since: walk.cursor.clone() };
         self.history.people[person].token.vector.merge(&vector(upto));
         let asked = self.call(person, "page", want);
-        self.history.on_answer(person, &asked, &Answer::Posts { posts, more: false, cursor: vector(upto) })
+        self.history.on_answer(
+            person,
+            &asked,
+            &QueryResponse::Posts { posts, more: false, cursor: vector(upto), accounts: None },
+        )
     }
 
     /// Delivers posts on a user's stream, and moves its cursor to `upto`.
-    fn deliver(&mut self, person: usize, posts: &[ShownPost], upto: u64) -> Verdict {
+    fn deliver(&mut self, person: usize, posts: &[PostView], upto: u64) -> Verdict {
         let token = SessionToken { vector: vector(upto), hlc: Hlc(self.clock) };
-        let items = posts.iter().cloned().map(FeedItem::Post).collect();
+        let items = posts.iter().cloned().map(StreamEvent::Post).collect();
         self.history.on_items(person, None, items, &vector(upto), &token)
     }
 }

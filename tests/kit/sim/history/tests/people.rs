@@ -2,13 +2,13 @@
 
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::time::Hlc;
-use gaggle_engine::service::query::ShownPost;
+use gaggle_protocol::model::requests::response::PostView;
 
 use super::super::Session;
 use super::*;
 
 /// User 1 follows user 0, who then posts "a". User 1 has seen the post in a timeline.
-fn joined_and_shown() -> (Script, ShownPost) {
+fn joined_and_shown() -> (Script, PostView) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
     let entry = script.write(0, "a", post("a"), 2);
@@ -145,7 +145,7 @@ fn p3_a_write_is_ordered_after_earlier_reads() {
 }
 
 /// User 1 follows user 0, who posts "a" and replies to it with "b". Both hosts hold both posts.
-fn post_and_reply() -> (Script, ShownPost, ShownPost) {
+fn post_and_reply() -> (Script, PostView, PostView) {
     let mut script = Script::new();
     script.write(1, "join", UserOp::Join(0), 1);
     let a = script.write(0, "a", post("a"), 2);
@@ -227,11 +227,11 @@ fn p8_users_get_only_errors_that_their_requests_justify() {
 }
 
 /// A history in which user 0 has written `count` posts.
-fn posted(count: u64) -> (Script, Vec<ShownPost>) {
+fn posted(count: u64) -> (Script, Vec<PostView>) {
     let mut script = Script::new();
     let posts = (1..=count).map(|seq| {
         let entry = script.write(0, &format!("p{seq}"), post("a"), seq);
-        ShownPost { cursor: vector(seq), ..script.shown(0, &entry) }
+        PostView { cursor: vector(seq), ..script.shown(0, &entry) }
     });
     let posts = posts.collect();
     (script, posts)

@@ -3,9 +3,7 @@
 
 use super::*;
 use crate::service::faults::lose_request;
-use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
-use gaggle_protocol::unknown_variant;
 
 impl Branch {
     fn lose(&mut self, user: UserId, request: &RequestId) {
@@ -23,15 +21,7 @@ impl Branch {
         let user = UserId::of(&BOB);
         let kind = StreamKind::Home;
         let readers = Readers::Everybody;
-        let stream = StreamSubscription {
-            is_for_app: false,
-            feed: FeedId(1),
-            user,
-            account: None,
-            kind,
-            readers,
-            scope: Scope::All,
-        };
+        let stream = StreamSubscription { is_for_app: false, feed: FeedId(1), user, account: None, kind, readers };
         let step = advance_streams(&self.rows, since, &self.held(), &[stream]).0.pop();
         let events = step.map_or(Ok(Vec::new()), |step| step.events).map_err(|error| error.code)?;
         let name = |event: &StreamEvent| match event {
@@ -40,7 +30,6 @@ impl Branch {
             StreamEvent::Edited(_) => "edit",
             StreamEvent::Deleted { .. } => "delete",
             StreamEvent::Gone { .. } | StreamEvent::Notification { .. } => "other",
-            _ => unknown_variant(),
         };
         Ok(events.iter().map(name).collect())
     }
@@ -62,7 +51,7 @@ fn no_cursor_passes_a_post_that_an_unfinished_snapshot_hides() {
     let bytes = theirs.chunk_with(&secret.request);
     ours.write(Write::Snapshot(Part { at: Vec::new(), bytes, next: Some(vec![1]), vector: theirs.held() }));
     assert_eq!(ours.events(&cursor), Err(ErrorCode::Behind));
-    let page = build!(PostsQuery { since: Some(cursor.clone()), ..PostsQuery::newest(Timeline::By("ann".into()), 5) });
+    let page = PostsQuery { since: Some(cursor.clone()), ..PostsQuery::newest(Timeline::By("ann".into()), 5) };
     assert_eq!(ours.query(UserId::of(&BOB), Query::Posts(page)).unwrap_err().code, ErrorCode::Behind);
     assert_eq!(ours.events(&ours.held()), Ok(Vec::new()), "other streams continue");
 
@@ -119,7 +108,7 @@ fn a_stream_gets_the_edit_boost_or_delete_that_it_passed_without_a_tree() {
             |theirs, _| {
                 let new = theirs.run(ANN, post(Visibility::Private, "new"));
                 theirs.wall.0 += micros(limits::BOOST_APART);
-                let boost = Record::from_parts(Collection::Boost, RecordKey::Post(new), Value::On);
+                let boost = Record { collection: Collection::Boost, key: RecordKey::Post(new), value: Value::On };
                 theirs.run(ANN, Operation::Record(boost));
             },
             &["post", "boost"],

@@ -5,7 +5,6 @@ use crate::service::testing::club::{ANN, BOB, lock, mark, new_post, reply, text}
 use crate::service::testing::federation::newest;
 use crate::service::testing::federation::{BASE, DAY, EVE, FAY, NOW, connected, inboxes};
 use crate::service::testing::host::{Host, refused, user};
-use gaggle_base::build;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Wall;
@@ -17,12 +16,11 @@ use gaggle_protocol::model::federation::{
 use gaggle_protocol::model::posts::post::{Change, NewPost, PostId, Revision, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Query, Scope};
+use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
 fn can_fetch(host: &Host, reader: UserId, post: &PostId) -> bool {
-    let response =
-        host.evaluate(operator_id(), Scope::All, Query::Federation(FederationQuery::Post(reader, post.clone())));
+    let response = host.evaluate(operator_id(), Query::Federation(FederationQuery::Post(reader, post.clone())));
     matches!(response.unwrap(), QueryResponse::Posts { posts, .. } if !posts.is_empty())
 }
 
@@ -53,7 +51,7 @@ fn a_post_its_edit_and_its_delete_go_only_to_its_audience() {
 #[test]
 fn a_local_post_does_not_exist_for_other_servers_until_its_author_shares_it() {
     let mut host = newest(connected());
-    let local = |visibility, words| build!(NewPost { local_only: Some(true), ..new_post(visibility, words) });
+    let local = |visibility, words| NewPost { local_only: Some(true), ..new_post(visibility, words) };
     let chosen = host.publish(ANN, local(Visibility::Public, "here, @eve@eve.example"));
     let below = host.publish(ANN, reply(&chosen, Visibility::Public, "below"));
     host.run_as_operator(Operation::set_own(Collection::Federating, Value::Off));
@@ -71,8 +69,8 @@ fn a_local_post_does_not_exist_for_other_servers_until_its_author_shares_it() {
     host.run(ANN, Operation::delete(below));
     let unreachable = Operation::Post(local(Visibility::Direct, "@eve@eve.example"));
     assert_eq!((refused(host.try_run(ANN, unreachable)), host.drain()), (ErrorCode::BadRequest, Vec::new()));
-    let change = build!(Change { text: Some(text("edited")), federated: Some(Box::default()), ..Change::default() });
-    host.run(ANN, Operation::Revision(Revision::from_parts(earlier.clone(), change)));
+    let change = Change { text: Some(text("edited")), federated: Some(Box::default()), ..Change::default() };
+    host.run(ANN, Operation::Revision(Revision { post: earlier.clone(), change }));
     assert_eq!(host.drain(), [(Activity::Create(earlier), inboxes(&[EVE]))]);
 }
 

@@ -1,14 +1,14 @@
 //! Changes and deletions reach every server that holds their object, and no other.
 
 use crate::dispatch::admission::OperationRequest;
-use crate::service::commit::{Write, WriteOutcome};
 use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, new_post, reply, text};
 use crate::service::testing::federation::{
     DAY, EVE, FAY, NOW, Remote, connected_at_13, current, inboxes, indexed, upgraded,
 };
 use crate::service::testing::host::{Host, user};
+use crate::service::{Write, WriteOutcome};
 use crate::social::counts;
-use gaggle_base::{build, limits};
+use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::delivery::Recipient;
 use gaggle_protocol::model::federation::{Activity, FederationQuery, Page, Received, RemoteAccount, Toggle};
@@ -17,7 +17,7 @@ use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{Value, operator_key};
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, Timeline};
+use gaggle_protocol::model::requests::query::Timeline;
 
 fn sanction(collection: Collection, name: &str, value: Value) -> Operation {
     Operation::set_account(collection, name, value)
@@ -127,8 +127,7 @@ fn the_follow_of_a_silenced_account_needs_approval() {
 fn votes_cause_one_update_in_each_period() {
     let mut host = connected_at_13();
     let poll = Poll::new(&["a".into(), "b".into()], 600);
-    let post =
-        host.publish(ANN, build!(NewPost { poll: Some(Box::new(poll.clone())), ..NewPost::new(text("which?")) }));
+    let post = host.publish(ANN, NewPost { poll: Some(Box::new(poll.clone())), ..NewPost::new(text("which?")) });
     host.drain();
     [BOB, CAT].into_iter().for_each(|voter| host.run(voter, Operation::vote(post.clone(), &poll, [0])));
     let (_, waiting) = host.outbox().remove(0);
@@ -169,7 +168,7 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
     assert_eq!([Timeline::Remote, Timeline::Home].map(|of| host.sees(BOB, of)), [vec!["new"], vec![]]);
     assert_eq!(counts::verify(&host.rows), Some(Vec::new()));
     let mut replica = Host::new("b", NOW);
-    replica.write(Write::RaiseVersion(limits::VERSION_13));
+    replica.write(Write::RaiseVersion(13));
     replica.pull(&host);
     assert_eq!(indexed(replica).store_state().digest, host.store_state().digest);
 }
@@ -182,8 +181,7 @@ fn block_in_partition() -> (Host, Host) {
     second.requests = 1_000;
     let id = "domain-1";
     let op = sanction(Collection::Suspend, &EVE.handle(), Value::On);
-    let request =
-        OperationRequest::from_parts(operator_key(), id.parse().unwrap(), op, first.rules.clone(), Scope::All);
+    let request = OperationRequest::from_parts(operator_key(), id.parse().unwrap(), op, first.rules.clone());
     assert!(matches!(first.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
     (first, second)
 }

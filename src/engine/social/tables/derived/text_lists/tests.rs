@@ -4,18 +4,17 @@ use crate::replica::digest::{DigestSum, Digested, LOCAL_LISTS, digests_are_compa
 use crate::replica::meta::Meta;
 use crate::replica::rows;
 use crate::replica::rows::{Rows, RowsMut, Table};
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::kind::Payload;
-use crate::service::set;
-use crate::service::set::{Set, Setting, Subject};
 use crate::service::testing::host::{batch, entry};
 use crate::service::testing::scale::{Site, text};
+use crate::service::{Write, WriteOutcome};
 use crate::social::tables::derived;
 use crate::social::tables::topic::Topic;
 use gaggle_base::id::Hashtag;
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::record;
+use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::record::{Record, RecordKey};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::Timeline;
 
@@ -35,15 +34,15 @@ fn misindex(site: &mut Site) {
 #[test]
 fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
     let digest = |site: &Site| site.host.store_state().digest;
-    let mut site = Site::new(limits::VERSION_9, 1);
+    let mut site = Site::new(9, 1);
     site.run_all(vec![(0, Operation::post(text("#café @u00000"))); 70]);
     let mut other = site.copy();
     misindex(&mut other);
     assert!(digest(&site) != digest(&other) && digests_are_comparable(digest(&site), digest(&other)));
-    site.host.write(Write::RaiseVersion(limits::VERSION_10));
+    site.host.write(Write::RaiseVersion(10));
     site.settle();
     assert!(!digests_are_comparable(digest(&site), digest(&other)));
-    other.host.write(Write::RaiseVersion(limits::VERSION_10));
+    other.host.write(Write::RaiseVersion(10));
     other.settle();
     assert_eq!((digest(&site), site.host.rows.merged()), (digest(&other), other.host.rows.merged()));
 
@@ -61,7 +60,7 @@ fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
 
 #[test]
 fn a_check_of_the_store_still_notices_a_lost_row_of_those_lists() {
-    let mut site = Site::new(limits::VERSION_10, 1);
+    let mut site = Site::new(10, 1);
     site.run(0, Operation::post(text("#café @u00000")));
     let is_whole = |site: &Site| {
         let mut sum = DigestSum::default();
@@ -81,10 +80,11 @@ fn a_check_of_the_store_still_notices_a_lost_row_of_those_lists() {
 fn a_hashtag_with_an_unknown_letter_replicates_but_is_not_admitted() {
     let decode = |tag: &str| rows::decode::<Hashtag>(&rows::encode(&tag));
     assert_eq!(["", "Tag", "a b", "a\0", "12", "a\u{85}"].map(decode), [const { None }; 6]);
-    let mut site = Site::new(limits::VERSION_10, 1);
+    let mut site = Site::new(10, 1);
     let tag = decode("a\u{50000}").unwrap();
-    let follow = Set { setting: Setting::FollowTag, subject: Subject::Tag(tag.clone()), value: set::Value::On };
-    let entries = batch("b", 1, &[entry("b", 1, 10, 1, "id", Payload::Set(follow))]);
+    let follow =
+        Record { collection: Collection::FollowTag, key: RecordKey::Tag(tag.clone()), value: record::Value::On };
+    let entries = batch("b", 1, &[entry("b", 1, 10, 1, "id", Payload::Record(follow))]);
     assert_eq!(site.host.write(Write::Batch(entries)), WriteOutcome::Done);
     let write = site.write(0, Operation::set(Collection::FollowTag, RecordKey::Tag(tag), Value::On));
     let WriteOutcome::Request(Err(error)) = site.host.write(write) else { panic!("admitted") };

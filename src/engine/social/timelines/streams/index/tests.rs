@@ -2,8 +2,7 @@
 
 use crate::replica::memory_tables::Tables;
 use crate::replica::rows::{Changed, Limited, Rows, RowsVersion, Table, Walk};
-use crate::service::admission::WriteOp;
-use crate::service::commit::Write;
+use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, new_post};
 use crate::service::testing::host::{Host, user};
 use crate::social::timelines::streams::{LiveRead, StreamIndex, StreamSubscription, advance_streams};
@@ -16,7 +15,7 @@ use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::{Scope, StreamKind};
+use gaggle_protocol::model::requests::query::StreamKind;
 use gaggle_protocol::model::users::personal::{ListMember, ListSettings, RepliesPolicy};
 
 /// Rows that know how they differ from those of the previous step.
@@ -66,7 +65,6 @@ impl Live {
     /// The streams are numbered from 0.
     fn new(host: &Host, streams: impl IntoIterator<Item = (UserId, StreamKind)>) -> Self {
         let readers = Readers::Everybody;
-        let scope = Scope::All;
         let stream = |(feed, (user, kind))| StreamSubscription {
             is_for_app: false,
             feed: FeedId(feed),
@@ -74,7 +72,6 @@ impl Live {
             account: None,
             kind,
             readers,
-            scope,
         };
         let added = (0..).zip(streams).map(stream).collect();
         let cursor = host.store_state().vector;
@@ -119,7 +116,7 @@ fn a_post_and_a_private_delete_visit_no_more_rows_beside_2000_unrelated_streams(
         for number in 0..accounts {
             let key = PublicKey(blake3::hash(&number.to_be_bytes()).into());
             let name = format!("idle{number}");
-            host.try_ask_by(key, "first", WriteOp::register(name.parse().unwrap())).unwrap();
+            host.try_ask_by(key, "first", Operation::register(name.parse().unwrap())).unwrap();
             let by = StreamKind::By(name.clone());
             let hashtag = StreamKind::Hashtag(name);
             let kinds = [StreamKind::Home, StreamKind::Direct, StreamKind::List(1), by, hashtag];
@@ -160,14 +157,14 @@ fn a_post_visits_no_more_rows_if_its_author_has_many_blocks_mutes_and_subscriber
 #[test]
 fn a_revocation_and_a_block_apply_before_readers_see_them() {
     let mut host = newest_club();
-    host.ask(BOB, WriteOp::offer_code("secret", Wall(host.wall.0 + 1_000_000)).unwrap());
+    host.ask(BOB, Operation::offer_code("secret", Wall(host.wall.0 + 1_000_000)).unwrap());
     host.add_device(7, "bob", "secret").unwrap();
     let mut live = Live::new(&host, [BOB, CAT, DAN].map(|who| (user(who), StreamKind::Public)));
     host.publish(ANN, new_post(Visibility::Public, "one"));
     assert_eq!(live.step(&host), [(0, Ok(1)), (1, Ok(1)), (2, Ok(1))]);
     host.publish(ANN, new_post(Visibility::Public, "two"));
     let visible = host.store_state().vector;
-    host.ask(7, WriteOp::revoke_device(user(BOB)));
+    host.ask(7, Operation::revoke_device(user(BOB)));
     host.run(ANN, Operation::set_account(Collection::Block, "cat", Value::On));
     assert_eq!(live.step_to(&host, visible), [(0, Err(ErrorCode::NotRegistered)), (2, Ok(1))]);
 }

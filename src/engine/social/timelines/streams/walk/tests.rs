@@ -1,49 +1,53 @@
 //! The events that each kind of stream delivers: posts, edits, deletes and notifications.
 
+use gaggle_protocol::model::posts::post::NewPost;
 use proptest::prelude::*;
 
-use crate::service::admission::WriteOp;
-use crate::service::commit::{Write, WriteOutcome};
-use crate::service::feed::{Subscription, advance};
-use crate::service::post::{Post, PostId, Presentation};
-use crate::service::query::{FeedItem, LiveList};
-use crate::service::rows::Limited;
-use crate::service::set::{Set, Setting, Subject, Value};
+use crate::replica::rows::Limited;
 use crate::service::testing::host::{Host, origin, user};
-use crate::service::testing::v1::{advance_by, home, three_users};
+use crate::service::testing::public_site::{advance_by, home, three_users};
+use crate::service::{Write, WriteOutcome};
+use crate::social::timelines::streams::{StreamSubscription, advance_streams};
 use gaggle_base::id::{FeedId, Seq, VersionVector};
 use gaggle_base::limits;
 use gaggle_base::topology::Readers;
+use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::{PostId, Presentation};
+use gaggle_protocol::model::record::{Record, RecordKey, Value};
+use gaggle_protocol::model::requests::operation::Operation;
+use gaggle_protocol::model::requests::query::StreamKind;
+use gaggle_protocol::model::requests::response::StreamEvent;
 
 /// One stream of each kind. Ann is user 1, Bob 2 and Carl 3.
-fn feeds() -> Vec<Subscription> {
+fn feeds() -> Vec<StreamSubscription> {
     let lists = [
-        (1, LiveList::Home),
-        (3, LiveList::Notifications),
-        (1, LiveList::Everybody),
-        (1, LiveList::By("carl".into())),
-        (2, LiveList::Hashtag("News".into())),
-        (3, LiveList::Marked(Setting::Bookmark)),
-        (2, LiveList::Home),
+        (1, StreamKind::Home),
+        (3, StreamKind::Notifications),
+        (1, StreamKind::Public),
+        (1, StreamKind::By("carl".into())),
+        (2, StreamKind::Hashtag("News".into())),
+        (3, StreamKind::Marked(Collection::Bookmark)),
+        (2, StreamKind::Home),
     ];
-    let of = |((who, list), feed)| Subscription {
+    let of = |((who, list), feed)| StreamSubscription {
         feed: FeedId(feed),
         user: user(who),
-        person: None,
-        list,
+        account: None,
+        is_for_app: false,
+        kind: list,
         readers: Readers::Everybody,
     };
     lists.into_iter().zip(0..).map(of).collect()
 }
 
 /// Summarises an event for comparison.
-fn summary(item: &FeedItem) -> String {
+fn summary(item: &StreamEvent) -> String {
     match item {
-        FeedItem::Post(post) => post.text.clone(),
-        FeedItem::Edited(post) => format!("edited: {}", post.text),
-        FeedItem::Deleted { post, .. } => format!("deleted {}", post.request),
-        FeedItem::Gone { .. } => "boost undone".to_owned(),
-        FeedItem::Notification { notification, .. } => {
+        StreamEvent::Post(post) => post.text.clone(),
+        StreamEvent::Edited(post) => format!("edited: {}", post.text),
+        StreamEvent::Deleted { post, .. } => format!("deleted {}", post.request),
+        StreamEvent::Gone { .. } => "boost undone".to_owned(),
+        StreamEvent::Notification { notification, .. } => {
             format!("{:?} by {}", notification.kind, notification.by).to_lowercase()
         }
     }
@@ -59,7 +63,7 @@ fn delivered(host: &Host, from: &VersionVector, entries_max: usize) -> Vec<Vec<S
         let (steps, reached) = advance_by(entries_max, usize::MAX, &host.rows, &from, &shown, &feeds);
         for step in steps {
             let index = usize::try_from(step.feed.0).unwrap();
-            delivered[index].extend(step.items.unwrap().iter().map(summary));
+            delivered[index].extend(step.events.unwrap().iter().map(summary));
         }
         assert!(reached.covers(&from) && reached != from, "the cursor advances");
         from = reached;
@@ -73,11 +77,11 @@ fn each_stream_delivers_the_events_of_its_timeline() {
     let from = host.store_state().vector;
     let news = host.say(2, "#news for @carl", None);
     let reply = host.say(3, "thanks", Some(&news));
-    host.set(3, Setting::Bookmark, &news, Value::On);
-    host.set(2, Setting::Boost, &reply, Value::On);
-    host.ask(1, WriteOp::join("carl"));
-    host.ask(2, WriteOp::edit(news.clone(), "#news for all".parse().unwrap()));
-    host.ask(3, WriteOp::delete(reply.clone()));
+    host.set(3, Collection::Bookmark, &news, Value::On);
+    host.set(2, Collection::Boost, &reply, Value::On);
+    host.ask(1, Operation::follow("carl"));
+    host.ask(2, Operation::edit(news.clone(), "#news for all".parse().unwrap()));
+    host.ask(3, Operation::delete(reply.clone()));
     let edited = "edited: #news for all";
     let deleted = format!("deleted {}", reply.request);
     let text = "#news for all";
@@ -102,9 +106,9 @@ fn only_the_last_event_of_an_entry_advances_the_cursor() {
     let from = host.store_state().vector;
     host.say(2, "hi", Some(&own));
     let shown = host.store_state().vector;
-    let (steps, _) = advance(&host.rows, &from, &shown, &[home(1, 1)]);
-    let items = steps[0].items.as_ref().unwrap();
-    let cursors: Vec<_> = items.iter().map(FeedItem::cursor).collect();
+    let (steps, _) = advance_streams(&host.rows, &from, &shown, &[home(1, 1)]);
+    let items = steps[0].events.as_ref().unwrap();
+    let cursors: Vec<_> = items.iter().map(StreamEvent::cursor).collect();
     assert_eq!(items.iter().map(summary).collect::<Vec<_>>(), ["hi", "reply by bob"]);
     assert_eq!(cursors, [&from, &shown]);
 }
@@ -113,32 +117,32 @@ fn only_the_last_event_of_an_entry_advances_the_cursor() {
 fn a_delivered_post_includes_the_marks_of_its_reader() {
     let mut host = three_users();
     let post = host.say(2, "hello @ann", None);
-    host.set(1, Setting::Like, &post, Value::On);
-    assert_eq!(host.notified_posts(1)[0].details.mine, [Setting::Like]);
+    host.set(1, Collection::Like, &post, Value::On);
+    assert_eq!(host.notified_posts(1)[0].details.marks, [Collection::Like]);
     let from = host.store_state().vector;
-    host.ask(2, WriteOp::edit(post, "hello, @ann".parse().unwrap()));
-    let (steps, _) = advance(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
-    let [FeedItem::Edited(edited)] = &steps[0].items.as_ref().unwrap()[..] else { panic!("{steps:?}") };
-    assert_eq!(edited.details.mine, [Setting::Like]);
+    host.ask(2, Operation::edit(post, "hello, @ann".parse().unwrap()));
+    let (steps, _) = advance_streams(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
+    let [StreamEvent::Edited(edited)] = &steps[0].events.as_ref().unwrap()[..] else { panic!("{steps:?}") };
+    assert_eq!(edited.details.marks, [Collection::Like]);
 }
 
 #[test]
 fn an_undone_boost_is_reported_to_the_streams_that_had_it() {
     let mut host = three_users();
     let post = host.say(3, "hello", None);
-    let made = host.ask(2, WriteOp::set_post(Setting::Boost, post.clone(), Value::On)).hlc;
+    let made = host.ask(2, Operation::set_post(Collection::Boost, post.clone(), Value::On)).hlc;
     let from = host.store_state().vector;
-    host.set(2, Setting::Boost, &post, Value::Off);
+    host.set(2, Collection::Boost, &post, Value::Off);
     for cut in [false, true] {
         if cut {
             host.write(Write::Truncate(host.store_state().vector));
         }
         let feeds = [home(1, 1), home(3, 3)];
-        let (steps, cursor) = advance(&host.rows, &from, &host.store_state().vector, &feeds);
+        let (steps, cursor) = advance_streams(&host.rows, &from, &host.store_state().vector, &feeds);
         let [step] = &steps[..] else { panic!("{steps:?}") };
         assert_eq!(
-            (step.feed, &step.items.as_ref().unwrap()[..]),
-            (FeedId(1), &[FeedItem::Gone { made, cursor }][..]),
+            (step.feed, &step.events.as_ref().unwrap()[..]),
+            (FeedId(1), &[StreamEvent::Gone { created: made, cursor }][..]),
             "cut: {cut}"
         );
     }
@@ -150,16 +154,16 @@ fn an_edit_is_delivered_to_streams_that_had_a_boost_of_the_post() {
     let post = host.say(3, "of a stranger", None);
     let reply = host.say(3, "to a stranger", Some(&post));
     let boosted = [post, reply];
-    boosted.iter().for_each(|post| host.set(2, Setting::Boost, post, Value::On));
+    boosted.iter().for_each(|post| host.set(2, Collection::Boost, post, Value::On));
     let edit = |host: &mut Host, text: &str| {
         let from = host.store_state().vector;
         for post in &boosted {
-            host.ask(3, WriteOp::edit(post.clone(), text.parse().unwrap()));
+            host.ask(3, Operation::edit(post.clone(), text.parse().unwrap()));
         }
         delivered(host, &from, limits::FEED_ENTRIES_MAX)[0].len()
     };
     let before = edit(&mut host, "once");
-    host.ask(1, WriteOp::set_person(Setting::Mute, "carl", Value::On));
+    host.ask(1, Operation::set_account(Collection::Mute, "carl", Value::On));
     assert_eq!([before, edit(&mut host, "twice")], [2, 0]);
 }
 
@@ -168,7 +172,7 @@ fn an_authors_boost_of_a_new_post_is_not_delivered() {
     let mut host = three_users();
     let from = host.store_state().vector;
     let post = host.say(2, "hello", None);
-    host.set(2, Setting::Boost, &post, Value::On);
+    host.set(2, Collection::Boost, &post, Value::On);
     assert_eq!(delivered(&host, &from, limits::FEED_ENTRIES_MAX)[0], ["hello"]);
 }
 
@@ -181,7 +185,10 @@ fn posts_with_a_hashtag_are_delivered_only_while_it_is_followed() {
     host.say(3, "#News of a stranger", None);
     host.say(2, "#news of one who is joined", None);
     let presentation = Some(Box::new(Presentation { unlisted: true, ..Presentation::default() }));
-    host.ask(3, WriteOp::Post(Post { text: "quiet #news".parse().unwrap(), reply_to: None, presentation }));
+    host.ask(
+        3,
+        Operation::Post(NewPost { reply_to: None, presentation, ..NewPost::new("quiet #news".parse().unwrap()) }),
+    );
     let expected = ["#News of a stranger", "#news of one who is joined"];
     for cut in [false, true] {
         if cut {
@@ -200,8 +207,8 @@ fn a_stream_applies_a_block_and_its_end_with_and_without_the_log() {
     let mut host = three_users();
     let from = host.store_state().vector;
     for (value, text) in [(Value::Off, "before"), (Value::On, "meanwhile"), (Value::Off, "after")] {
-        drop(host.try_ask(2, &format!("block-{text}"), WriteOp::set_person(Setting::Block, "ann", value)));
-        drop(host.try_ask(1, &format!("follow-{text}"), WriteOp::join("bob")));
+        drop(host.try_ask(2, &format!("block-{text}"), Operation::set_account(Collection::Block, "ann", value)));
+        drop(host.try_ask(1, &format!("follow-{text}"), Operation::follow("bob")));
         host.say(2, text, None);
     }
     let logged = delivered(&host, &from, limits::FEED_ENTRIES_MAX);
@@ -218,14 +225,21 @@ fn a_delete_reaches_every_stream_that_may_have_had_the_post() {
     host.leave(1, "bob");
     let from = host.store_state().vector;
     let made = crate::social::tables::posts::request(&host.rows, &post).unwrap().entries[0].hlc;
-    let first = host.ask(2, WriteOp::delete(post.clone()));
-    assert_eq!((host.ask(2, WriteOp::delete(post.clone())).entry, &*first.name), (first.entry, post.request.as_str()));
+    let first = host.ask(2, Operation::delete(post.clone()));
+    assert_eq!(
+        (host.ask(2, Operation::delete(post.clone())).entry, &*first.name),
+        (first.entry, post.request.as_str())
+    );
     for cut in [false, true] {
         if cut {
             host.write(Write::Truncate(host.store_state().vector));
         }
-        let (steps, cursor) = advance(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
-        assert_eq!(steps[0].items, Ok(vec![FeedItem::Deleted { post: post.clone(), made, cursor }]), "cut: {cut}");
+        let (steps, cursor) = advance_streams(&host.rows, &from, &host.store_state().vector, &[home(1, 1)]);
+        assert_eq!(
+            steps[0].events,
+            Ok(vec![StreamEvent::Deleted { post: post.clone(), created: made, cursor }]),
+            "cut: {cut}"
+        );
     }
 }
 
@@ -233,21 +247,21 @@ fn a_delete_reaches_every_stream_that_may_have_had_the_post() {
 #[test]
 fn one_step_emits_a_bounded_number_of_events_across_all_streams() {
     let mut host = three_users();
-    let feeds: Vec<Subscription> = (0..limits::FEEDS_ITEMS_MAX as u64 / 10).map(|feed| home(feed, 1)).collect();
+    let feeds: Vec<StreamSubscription> = (0..limits::FEEDS_ITEMS_MAX as u64 / 10).map(|feed| home(feed, 1)).collect();
     let posts = ["boosted", "another"].map(|text| host.say(3, text, None));
     for who in 10..25 {
         let name = format!("fan{who}");
         host.register(who, &name);
         host.join(1, &name);
-        host.set(who, Setting::Boost, &posts[0], Value::On);
+        host.set(who, Collection::Boost, &posts[0], Value::On);
     }
     let from = host.store_state().vector;
     for post in posts {
-        host.ask(3, WriteOp::delete(post));
+        host.ask(3, Operation::delete(post));
     }
     let delivered = |from: &VersionVector| {
-        let (steps, reached) = advance(&host.rows, from, &host.store_state().vector, &feeds);
-        (steps.into_iter().map(|step| step.items.unwrap().len()).sum::<usize>(), reached)
+        let (steps, reached) = advance_streams(&host.rows, from, &host.store_state().vector, &feeds);
+        (steps.into_iter().map(|step| step.events.unwrap().len()).sum::<usize>(), reached)
     };
     let (items, reached) = delivered(&from);
     assert_eq!(items, feeds.len() + limits::FEEDS_ITEMS_MAX, "a delete, and ten of the boosts");
@@ -261,26 +275,27 @@ fn act(hosts: &mut [Host; 2], posts: &mut Vec<PostId>, at: usize, (host, who, ac
     let other = who % 3 + 1;
     let name = ["ann", "bob", "carl"][usize::from(other - 1)];
     let about = (!posts.is_empty()).then(|| about.get(posts).clone());
-    let post =
-        |text: String, reply_to| WriteOp::Post(Post { text: text.parse().unwrap(), reply_to, presentation: None });
-    let set = |setting, value| about.clone().map(|post| WriteOp::set_post(setting, post, value));
+    let post = |text: String, reply_to| {
+        Operation::Post(NewPost { reply_to, presentation: None, ..NewPost::new(text.parse().unwrap()) })
+    };
+    let set = |setting, value| about.clone().map(|post| Operation::set_post(setting, post, value));
     let op = match action {
         0 => Some(post(format!("{at} #news"), None)),
         1 => Some(post(format!("{at} for @{name}"), None)),
         2 => Some(post(format!("{at} answers"), about.clone())),
-        3 => Some(WriteOp::join(name)),
-        4 => Some(WriteOp::leave(name)),
-        5 => set(Setting::Like, Value::On),
-        6 => set(Setting::Boost, Value::On),
-        7 => set(Setting::Boost, Value::Off),
-        8 => set(Setting::Bookmark, Value::On),
+        3 => Some(Operation::follow(name)),
+        4 => Some(Operation::unfollow(name)),
+        5 => set(Collection::Like, Value::On),
+        6 => set(Collection::Boost, Value::On),
+        7 => set(Collection::Boost, Value::Off),
+        8 => set(Collection::Bookmark, Value::On),
         10 | 11 => {
             let value = if *action == 10 { Value::On } else { Value::Off };
             let subject = "news".parse().unwrap();
-            Some(WriteOp::Set(Set { setting: Setting::FollowTag, subject: Subject::Tag(subject), value }))
+            Some(Operation::Record(Record { collection: Collection::FollowTag, key: RecordKey::Tag(subject), value }))
         }
-        9 => about.clone().map(|post| WriteOp::edit(post, format!("{at} #news @{name}").parse().unwrap())),
-        _ => about.clone().map(WriteOp::delete),
+        9 => about.clone().map(|post| Operation::edit(post, format!("{at} #news @{name}").parse().unwrap())),
+        _ => about.clone().map(Operation::delete),
     };
     let id = format!("action{at}");
     // Some actions are rejected, because they change another user's post or change nothing.
@@ -338,7 +353,7 @@ fn with_many_mutes() -> Host {
     for (name, value) in
         [Value::On, Value::Off].iter().cycle().take(14).flat_map(|value| [("bob", value), ("carl", value)])
     {
-        host.ask(1, WriteOp::set_person(Setting::Mute, name, value.clone()));
+        host.ask(1, Operation::set_account(Collection::Mute, name, value.clone()));
     }
     host
 }
@@ -351,7 +366,7 @@ fn further_streams_of_one_user_cost_few_extra_lookups() {
     let lookups = |count: u64| {
         let rows = Limited::new(&host.rows, usize::MAX);
         let feeds = Vec::from_iter((0..count).map(|feed| home(feed, 1)));
-        assert_eq!(advance(&rows, &from, &host.store_state().vector, &feeds).0.len(), feeds.len());
+        assert_eq!(advance_streams(&rows, &from, &host.store_state().vector, &feeds).0.len(), feeds.len());
         usize::MAX - rows.left()
     };
     assert!(lookups(64) < 2 * lookups(1), "{} and {}", lookups(64), lookups(1));
@@ -360,7 +375,7 @@ fn further_streams_of_one_user_cost_few_extra_lookups() {
 #[test]
 fn a_step_without_events_stops_at_its_lookup_limit() {
     let mut host = with_many_mutes();
-    host.ask(1, WriteOp::set_person(Setting::Mute, "bob", Value::On));
+    host.ask(1, Operation::set_account(Collection::Mute, "bob", Value::On));
     let from = host.store_state().vector;
     (0..20).for_each(|_| drop(host.post(2, "#news")));
     let shown = host.store_state().vector;
