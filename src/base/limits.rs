@@ -86,8 +86,6 @@ pub const THREAD_AUTHOR_POSTS_MAX: usize = THREAD_POSTS_MAX / 2;
 pub const THREAD_REPLIES_MAX: usize = 2_000;
 /// Replies that a read of a thread skips because their authors exceed their share. After that, it skips two per post.
 pub const THREAD_PASSED_MAX: usize = 4 * ANSWER_EFFECTS_MAX;
-/// The highest count of likes, posts or followers that a server before wire version 10 reports. Later ones count exactly.
-pub const COUNT_MAX: u32 = 10_000;
 /// Words in a search. Each is matched against every candidate post.
 pub const SEARCH_WORDS_MAX: usize = 32;
 /// Posts and boosts that one query scans. This is far more than a page, because the reader may have hidden most.
@@ -179,7 +177,7 @@ pub const FRAME_BYTES_MAX: usize = 4 << 20;
 /// Bytes of one frame from a client, unless it is a request: enough for a session token and a cursor. A longer frame
 /// closes the connection.
 pub const CLIENT_FRAME_BYTES_MAX: usize = 96 << 10;
-/// Bytes of a request without its token. With a token, it fits into the 32 KiB that earlier releases accept. The client
+/// Bytes of a request without its token. With a token, it fits into 32 KiB. The client
 /// library rejects more, because the server would close a connection that many users may share.
 pub const CLIENT_BODY_BYTES_MAX: usize = (32 << 10) - TOKEN_ORIGINS_MAX * ORIGIN_BYTES_MAX - 256;
 /// Replaces [`CLIENT_BODY_BYTES_MAX`] in a cluster with more than [`TOKEN_ORIGINS_MAX`] origins, whose cursors are
@@ -188,7 +186,7 @@ pub const LONG_BODY_BYTES_MAX: usize = CLIENT_FRAME_BYTES_MAX - CLUSTER_ORIGINS_
 /// Origins that a session token or cursor may have in any cluster, and that one entry may depend on. A waiting request
 /// keeps its token in memory, so a longer one is rejected unless the cluster has nearly as many.
 pub const TOKEN_ORIGINS_MAX: usize = 16 * HOSTS_MAX;
-/// A longer vector is not decoded, because sorting it would take too long. Released clients have the same limit.
+/// A longer vector is not decoded, because sorting it would take too long.
 pub const DECODED_ORIGINS_MAX: usize = 4 * TOKEN_ORIGINS_MAX;
 /// An alarm is raised when only so many more machines can be added.
 pub const ORIGINS_ALARM: usize = TOKEN_ORIGINS_MAX / 8;
@@ -435,8 +433,6 @@ pub fn disk_low_bytes(size: u64) -> u64 {
 }
 /// Media files leave this much of a disk free, so that they never keep a host from taking posts.
 pub const FILES_DISK_RESERVE: u64 = 4 * DISK_RESERVE;
-/// The custom emoji of a site, which one response lists. More are rejected.
-pub const EMOJI_MAX: usize = 1_000;
 /// Bytes of a record that holds a post or a version vector.
 pub const LARGE_RECORD_BYTES_MAX: usize = POST_BYTES_MAX;
 /// Bytes of one part of a remote post or profile, which is such a record.

@@ -422,7 +422,7 @@ impl Output {
         let count = |count: u32, one: &str, more: &str| match count {
             0 => None,
             1 => Some(format!("1 {one}")),
-            _ => Some(format!("{} {more}", count_text(count))),
+            _ => Some(format!("{count} {more}")),
         };
         let edited = details.edited.map(|_| "edited".to_owned());
         let counts = [
@@ -500,11 +500,6 @@ pub(crate) fn with_audience_and_warning(mut value: Value, post: &PostView) -> Va
     remote_posts::add_json(&mut value, post);
     embeds::add_json(&mut value, post);
     value
-}
-
-/// A count as text. A server before wire version 10 stops counting at `COUNT_MAX`.
-pub(crate) fn count_text(count: u32) -> String {
-    if count == limits::COUNT_MAX { format!("{count}+") } else { count.to_string() }
 }
 
 /// Formats a size in bytes.
@@ -591,7 +586,6 @@ mod tests {
         assert!(terminal.post(&long).ends_with("a\n    a  [long post: open with 'gaggle thread etukp4']"));
         assert_eq!(terminal.post(&long).lines().count(), LINES_MAX);
         assert_eq!(terminal.opened().post(&long).lines().count(), 99);
-        assert_eq!((count_text(9_999), count_text(limits::COUNT_MAX)), ("9999".into(), "10000+".into()));
     }
 
     #[tokio::test]

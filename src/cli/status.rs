@@ -53,7 +53,7 @@ pub(crate) fn health_json(status: &ClusterStatus, health: &ClusterHealth) -> Val
     value
 }
 
-/// The programs that a host runs. There are several during an upgrade, and older releases report none.
+/// The programs that a host runs. There are several during an upgrade.
 fn versions<'a>(host: &HostStatus, health: &'a ClusterHealth) -> BTreeSet<&'a str> {
     let reports = health.processes.iter().filter(|report| host.processes.iter().any(|own| own.id == report.process));
     reports.filter_map(|report| report.version.as_deref()).collect()

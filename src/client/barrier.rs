@@ -111,7 +111,6 @@ impl Barrier {
 
 impl Client {
     /// Waits at a barrier, and returns whose writes have arrived.
-    #[doc(hidden)]
     pub async fn wait_at(&self, barrier: Barrier) -> Result<Reached, ClientError> {
         let process = self.as_process();
         let deadline = Instant::now() + WAIT_MAX;

@@ -113,7 +113,6 @@ impl Client {
     }
 
     /// The same client, whose writes belong to this HTTP request, or to none.
-    #[doc(hidden)]
     #[must_use]
     pub fn acting(mut self, act: Option<Arc<AppRequest>>) -> Self {
         self.act = act;
@@ -121,7 +120,6 @@ impl Client {
     }
 
     /// The same client, which asks for the accounts of each page, and collects them there.
-    #[doc(hidden)]
     #[must_use]
     pub fn collecting(mut self, attached: Option<Arc<Attached>>) -> Self {
         self.attached = attached;
@@ -129,7 +127,6 @@ impl Client {
     }
 
     /// The same session with its own key, outside any HTTP request.
-    #[doc(hidden)]
     #[must_use]
     pub fn as_process(&self) -> Self {
         Self { key: None, act: None, reads_own_data: false, ..self.clone() }
@@ -137,14 +134,12 @@ impl Client {
 
     /// The same client, which reads only the user's own data, and reads it as if no account were suspended. Only for
     /// gateways, which must not share its results among users.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_own_data(self) -> Self {
         Self { reads_own_data: true, ..self }
     }
 
     /// The HTTP request that its writes belong to.
-    #[doc(hidden)]
     pub fn act(&self) -> Option<&Arc<AppRequest>> {
         self.act.as_ref()
     }
@@ -152,7 +147,6 @@ impl Client {
     /// Marks the session's key as that of a process. A primary that lacks its public key takes it for a user without an
     /// account. Its own requests then fail with [`ErrorCode::NotOperator`], as those for users do, so that a gateway does
     /// not blame its caller's credentials.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_process(self) -> Self {
         Self { is_process: true, ..self }

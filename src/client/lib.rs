@@ -118,7 +118,6 @@
 mod act;
 mod act_attempts;
 mod act_sending;
-#[doc(hidden)]
 pub mod attached;
 mod backend;
 mod barrier;
@@ -138,20 +137,15 @@ mod streams;
 mod tests;
 pub mod v2;
 
-#[doc(hidden)]
 pub use act::{AppRequest, Sender};
-#[doc(hidden)]
 pub use act_attempts::{Attempts, Timing};
-#[doc(hidden)]
 pub use backend::{MemoryBackend, MemoryConnection};
-#[doc(hidden)]
 pub use barrier::{Barrier, Reached};
 pub use code::read_code;
 pub use error::ClientError;
 pub use handle::Client;
 pub use notices::Notices;
 pub use options::{ClientOptions, ServerAddr, Standby};
-#[doc(hidden)]
 pub use password::{PASSWORD_CHARS_MAX, password_spellings};
 pub use password::{PASSWORD_CHARS_MIN, stretch_password};
 pub use session::Notice;
@@ -175,7 +169,5 @@ pub use gaggle_protocol::wire::heartbeat::{Duty, Life};
 pub use gaggle_protocol::wire::report::{HostHealth, HostReport};
 
 // For the gateway and the commands.
-#[doc(hidden)]
 pub use gaggle_net::{Handover, LocalStatus};
-#[doc(hidden)]
 pub use gaggle_protocol::wire::health::{Alarm, ClusterHealth, GatewayReport, GatewayStatus};

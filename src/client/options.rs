@@ -38,26 +38,17 @@ pub enum Standby {
 /// The options of [`Client::connect`](crate::v2::Client::connect). Only the servers are required.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
-    #[doc(hidden)]
     pub servers: Vec<ServerAddr>,
-    #[doc(hidden)]
     pub identity: Option<Identity>,
-    #[doc(hidden)]
     pub director: Option<ProcessId>,
-    #[doc(hidden)]
     pub via: Option<HostId>,
     pub(crate) near: Option<HostId>,
-    #[doc(hidden)]
     pub token: SessionToken,
-    #[doc(hidden)]
     pub timeout: Duration,
     pub(crate) standby: Standby,
-    #[doc(hidden)]
     pub endpoint: Option<ClientEndpoint>,
-    #[doc(hidden)]
     pub topology: Option<PathBuf>,
     /// A server that is reached without QUIC.
-    #[doc(hidden)]
     pub backend: Option<MemoryBackend>,
 }
 

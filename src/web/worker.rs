@@ -14,7 +14,7 @@ use crate::retry::Retry;
 use crate::server::state::Gateway;
 use gaggle_client::{Alarm, LocalStatus};
 
-/// The usual pause after a failure, and between two checks of the cluster version.
+/// The usual pause after a failure.
 const PAUSE: Duration = Duration::from_millis(500);
 /// How long all steps must fail before that is an alarm. Failovers and restarts take less.
 const ALARM_AFTER: Duration = Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! The limits of long texts, which need cluster version 16. Each is stored whole, in one large entry.
+//! The limits of long texts. Each is stored whole, in one large entry.
 
 /// The highest value of `posts.max_characters`.
 pub const LONG_POST_CHARS_MAX: usize = 10_000;

@@ -1,8 +1,8 @@
-//! The limits that hold from cluster version 17 on. They leave room for what Mastodon and GoToSocial allow.
+//! The limits that leave room for what Mastodon and GoToSocial allow.
 
-/// Characters of a user's name. Earlier versions allow [`SHORT_NAME_CHARS_MAX`].
+/// Characters of a user's name.
 pub const NAME_CHARS_MAX: usize = 64;
-/// Characters of a name before that version.
+/// Characters of a name in stored formats before version 17.
 pub const SHORT_NAME_CHARS_MAX: usize = 32;
 /// Characters of a display name.
 pub const WIDE_DISPLAY_NAME_CHARS_MAX: usize = 100;
@@ -20,7 +20,7 @@ pub const MARKUP_BYTES_MAX: usize = 180 << 10;
 pub const WIDE_BODY_BYTES_MAX: usize = MARKUP_BYTES_MAX + DESCRIPTIONS_BYTES_MAX + (36 << 10);
 /// Edits of one post.
 pub const WIDE_EDITS_MAX: usize = 100;
-/// The accounts that one user follows. Earlier versions store as many.
+/// The accounts that one user follows.
 pub const FOLLOWS_MAX: usize = 10_000;
 /// The custom emoji of a site.
 pub const WIDE_EMOJI_MAX: usize = 5_000;

@@ -1,4 +1,4 @@
-//! The parts of a topology file that [`Topology`] does not hold. That struct is released and cannot gain fields.
+//! The parts of a topology file that [`Topology`] does not hold.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

@@ -1,4 +1,4 @@
-//! The calls with which a gateway extends the guarantees to apps. Before cluster version 13 they find nothing.
+//! The calls with which a gateway extends the guarantees to apps.
 
 use std::sync::Arc;
 
@@ -23,7 +23,6 @@ const CHECKPOINTS_MAX: usize = 16;
 
 impl Client {
     /// Whether an earlier attempt of this HTTP request has stored its first write.
-    #[doc(hidden)]
     pub async fn is_retry(&self) -> Result<bool, ClientError> {
         match self.act().and_then(|act| act.first_id()) {
             Some(id) => self.read(reads::records::has_request(id)).await,
@@ -33,7 +32,6 @@ impl Client {
 
     /// Makes an HTTP request whose key has expired create new things, such as a list with another id. Call it before the
     /// request writes. The primary renews the ids of all other writes by itself.
-    #[doc(hidden)]
     pub async fn renew_expired_key(&self) -> Result<(), ClientError> {
         // The ids of a UUIDv7 expire by their own time.
         let Some(act) = self.act().filter(|act| act.first_id().is_some_and(|id| id.uuid().is_none())) else {
@@ -46,7 +44,6 @@ impl Client {
 
     /// The [period](KeyPeriods) of this HTTP request, or `None` unless its key's first use has expired. `id_in` gives the
     /// request's id for each such result.
-    #[doc(hidden)]
     pub async fn key_period(
         &self,
         id_in: impl Fn(Option<u64>) -> Option<RequestId>,
@@ -63,7 +60,6 @@ impl Client {
     }
 
     /// The post that an earlier attempt of this HTTP request has deleted.
-    #[doc(hidden)]
     pub async fn deleted_by_earlier_attempt(&self) -> Result<Option<PostView>, ClientError> {
         let Some(id) = self.act().and_then(|act| act.first_id()) else { return Ok(None) };
         self.read(reads::posts::deleted_by(id)).await
@@ -71,10 +67,12 @@ impl Client {
 
     /// Prepares the caller's notifications and conversations for an app, which may poll from any position that it is shown:
     /// moves late items to the top, and stores a checkpoint if more may arrive. Pages must end at the state's `newest`.
-    #[doc(hidden)]
-    pub async fn open_inbox(&self) -> Result<Option<InboxState>, ClientError> {
-        let state = self.read(reads::notifications::inbox()).await?;
-        let Some(mut state) = state.filter(|state| state.needs_checkpoint) else { return Ok(state) };
+    pub async fn open_inbox(&self) -> Result<InboxState, ClientError> {
+        let mut state = self.read(reads::notifications::inbox()).await?;
+        if !state.needs_checkpoint {
+            return Ok(state);
+        }
+
         let client = self.clone().acting(None);
         let stable = state.stable;
         let checkpoint = async {
@@ -90,7 +88,7 @@ impl Client {
             upto = checkpoint => state.newest = upto?.unwrap_or(state.newest),
             _ = timeout(limits::INBOX_CHECKPOINT_WAIT, Box::pin(self.until_alone())) => {}
         }
-        Ok(Some(state))
+        Ok(state)
     }
 
     /// Returns once no other host is up. No late item can then reach the store before a checkpoint that is queued already, so
@@ -123,7 +121,6 @@ impl Client {
 
     /// [`Self::open_inbox`] and the first [`Self::inbox_page`] in one query. `None` if that is not enough, as when the inbox
     /// needs a checkpoint first.
-    #[doc(hidden)]
     pub async fn inbox_top(&self, limit: u32) -> Result<Option<(InboxState, Vec<Notification>)>, ClientError> {
         let page = self.query(Query::Personal(PersonalQuery::InboxPage(None, limit)), Some).await?;
         let QueryResponse::Notifications { found, next: None, inbox, .. } = page else { return Ok(None) };
@@ -131,7 +128,6 @@ impl Client {
     }
 
     /// At least `limit` notifications, or all, after [`Self::open_inbox`]. Late items that have arrived since are left out.
-    #[doc(hidden)]
     pub async fn inbox_page(&self, before: Option<Timestamp>, limit: u32) -> Result<Vec<Notification>, ClientError> {
         let query = |before: Option<Timestamp>, limit| {
             Query::Personal(PersonalQuery::InboxPage(before.map(|before| before.hlc), limit))

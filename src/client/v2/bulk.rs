@@ -18,7 +18,6 @@ use gaggle_protocol::reads;
 /// The parts of a list in one request, with ample space for their encoding.
 const PARTS_AT_ONCE: usize = limits::CLIENT_BODY_BYTES_MAX / (2 * size_of::<UserId>() * PART_ACCOUNTS as usize);
 
-#[doc(hidden)]
 impl Client {
     /// Stores an action, unless one has this id. It has no effect before its list is complete, and then any gateway runs it.
     pub async fn start_bulk(&self, id: UserId, mut order: BulkOrder, accounts: &[UserId]) -> Result<(), ClientError> {

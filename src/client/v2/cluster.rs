@@ -43,7 +43,6 @@ impl Client {
     }
 }
 
-#[doc(hidden)]
 impl Client {
     /// Whether the cluster has a [capability](gaggle_base::capability). Its version only rises, so this asks the primary
     /// only until the result has been `true` once.
@@ -68,19 +67,16 @@ impl Client {
     }
 
     /// Writes a record, and waits for every reachable host.
-    #[doc(hidden)]
     pub async fn put_record<T: OperatorRecord>(&self, key: UserId, value: &T) -> Result<Written, ClientError> {
         self.write(Operation::set(T::COLLECTION, RecordKey::Id(key), Value::of(value))).ack(AckLevel::All).await
     }
 
     /// The value of one record of a small collection.
-    #[doc(hidden)]
     pub async fn record<T: OperatorRecord>(&self, key: UserId) -> Result<Option<T>, ClientError> {
         Ok(self.records::<T>().await?.into_iter().find(|record| record.key == key).map(|record| record.value))
     }
 
     /// All records of a type, by ascending key.
-    #[doc(hidden)]
     pub async fn records<T: OperatorRecord>(&self) -> Result<Vec<Stored<T>>, ClientError> {
         let mut all = Vec::new();
         let mut after = None;

@@ -15,13 +15,11 @@ use gaggle_protocol::wire::client::{RequestBody, Response, Written};
 
 impl Client {
     /// Sends a command with a new id.
-    #[doc(hidden)]
     pub async fn perform(&self, action: Action) -> Result<Outcome, ClientError> {
         Ok(self.perform_as(self.new_request_id(), action, None).await?.1)
     }
 
     /// Sends a command. It has no acknowledgement if it changed nothing.
-    #[doc(hidden)]
     pub async fn perform_as(
         &self,
         id: RequestId,
@@ -42,13 +40,11 @@ impl Client {
     }
 
     /// Performs operations in one transaction, and skips those that would change nothing.
-    #[doc(hidden)]
     pub async fn write_all(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
         self.perform(Action::Operations(ops)).await.map(drop)
     }
 
     /// Stores a password and a registration in one transaction, so that a rejected sign-up stores nothing.
-    #[doc(hidden)]
     pub async fn sign_up(&self, password: Option<Operation>, registration: Operation) -> Result<(), ClientError> {
         let Some(password) = password else { return self.write(registration).await.map(drop) };
         let both = Action::Operations(vec![password, registration]);
@@ -57,7 +53,6 @@ impl Client {
 
     /// [`Self::write_all`] for any number of small operations: one transaction for each [`limits::COMMAND_ITEMS_MAX`].
     /// It stops at the first error, so the operations must be ordered such that any prefix is safe.
-    #[doc(hidden)]
     pub async fn write_in_batches(&self, ops: Vec<Operation>) -> Result<(), ClientError> {
         for batch in ops.chunks(limits::COMMAND_ITEMS_MAX) {
             self.write_all(batch.to_vec()).await?;
@@ -66,14 +61,12 @@ impl Client {
     }
 
     /// The post that a command returns, unless the caller can no longer read it.
-    #[doc(hidden)]
     pub async fn returned_post(&self, outcome: Outcome) -> Result<Option<PostView>, ClientError> {
         let take = |response| if let QueryResponse::Posts { posts, .. } = response { Some(posts) } else { None };
         Ok(self.result_of(outcome, take).await?.pop())
     }
 
     /// The result of a read after a command. If the command has returned that already, nothing is sent.
-    #[doc(hidden)]
     pub async fn read_after<T>(&self, outcome: Outcome, read: reads::Read<T>) -> Result<T, ClientError> {
         match outcome.rendered.and_then(read.decode) {
             Some(result) => Ok(result),
@@ -102,7 +95,6 @@ impl Client {
     }
 
     /// Deletes what is left of the account. Each batch waits for its replicas, so replication keeps up.
-    #[doc(hidden)]
     pub async fn finish_deletion(&self) -> Result<usize, ClientError> {
         let mut count = 0;
         loop {

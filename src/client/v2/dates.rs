@@ -12,15 +12,13 @@ use gaggle_protocol::reads;
 const LEAD_IGNORED: Duration = Duration::from_secs(2);
 
 impl Client {
-    /// The cluster's calendar. That of an older cluster has no corrections.
-    #[doc(hidden)]
+    /// The cluster's calendar.
     pub async fn calendar(&self) -> Result<Calendar, ClientError> {
-        Ok(self.read(reads::site::calendar()).await?.unwrap_or_default())
+        self.read(reads::site::calendar()).await
     }
 
     /// The date of a recent timestamp. It costs a query only while timestamps are ahead of the clock. If that fails, it is
     /// the time in the timestamp: a write that has succeeded must not fail for its date.
-    #[doc(hidden)]
     pub async fn recent_date(&self, hlc: Hlc) -> Wall {
         if hlc.wall() <= self.time_in(LEAD_IGNORED) {
             return hlc.wall();
@@ -29,7 +27,6 @@ impl Client {
     }
 
     /// The time of the host that responded last, which ignores a clock that most hosts contradict.
-    #[doc(hidden)]
     pub fn cluster_time(&self) -> Wall {
         self.time_in(Duration::ZERO)
     }

@@ -14,7 +14,6 @@ use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::response::PostView;
 use gaggle_protocol::reads;
 
-#[doc(hidden)]
 impl Client {
     /// The same session, acting for the remote account with this URI. Only for gateways.
     pub fn as_remote(&self, uri: &str) -> Self {

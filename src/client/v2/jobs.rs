@@ -14,13 +14,11 @@ use gaggle_protocol::reads;
 
 impl Client {
     /// The same session, for a job that writes as an account. It cannot read.
-    #[doc(hidden)]
     pub fn as_account(&self, user: UserId) -> Self {
         self.on_behalf_of(job_key(user))
     }
 
     /// A record of any account. Only for processes of the cluster.
-    #[doc(hidden)]
     pub async fn account_record(
         &self,
         owner: UserId,
@@ -31,7 +29,6 @@ impl Client {
     }
 
     /// The same with the timestamp of its last write; `None` if it is deleted.
-    #[doc(hidden)]
     pub async fn dated_account_record(
         &self,
         owner: UserId,
@@ -42,25 +39,21 @@ impl Client {
     }
 
     /// The latest incident with each key.
-    #[doc(hidden)]
     pub async fn incidents(&self) -> Result<Vec<Incident>, ClientError> {
         self.values().await
     }
 
     /// The jobs that are due, and those of the entries after `scanned`.
-    #[doc(hidden)]
     pub async fn jobs(&self, scanned: VersionVector) -> Result<JobPage, ClientError> {
         self.read(reads::site::jobs(scanned, self.cluster_time())).await
     }
 
     /// Stores a job that is due now, unless its task was ever stored.
-    #[doc(hidden)]
     pub async fn enqueue(&self, task: Task) -> Result<(), ClientError> {
         self.enqueue_job(&Job::new(task, self.cluster_time())).await
     }
 
     /// Stores a job, unless its task was ever stored.
-    #[doc(hidden)]
     pub async fn enqueue_job(&self, job: &Job) -> Result<(), ClientError> {
         let op = Operation::set(Collection::Job, RecordKey::Id(job.task.key()), Value::of(job));
         match self.write(op).id(job.task.enqueue_id()).await {
@@ -70,7 +63,6 @@ impl Client {
     }
 
     /// Cancels one of the caller's scheduled posts. The post that replaces it may have the same attachments, which then stay.
-    #[doc(hidden)]
     pub async fn cancel_scheduled(&self, key: UserId, mut post: ScheduledPost) -> Result<(), ClientError> {
         if !post.media.is_empty() {
             let all = self.own_records(Collection::ScheduledPost).await?.into_iter();
@@ -83,7 +75,6 @@ impl Client {
     }
 
     /// Removes one of the caller's scheduled posts. Its attachments go first, because only the record leads to them.
-    #[doc(hidden)]
     pub async fn remove_scheduled(&self, key: UserId, post: &ScheduledPost) -> Result<(), ClientError> {
         let media = post.media.iter().map(|id| Operation::set(Collection::ScheduledMedia, id.key(), Value::Off));
         self.write_all(

@@ -32,7 +32,6 @@ mod dates;
 mod federation;
 mod jobs;
 mod media;
-#[doc(hidden)]
 pub mod personal;
 mod read;
 mod records;
@@ -43,18 +42,15 @@ mod waves;
 mod write;
 
 pub use crate::handle::Client;
-#[doc(hidden)]
 pub use read::first_of;
 pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
 pub use stream::Stream;
 pub use write::WriteRequest;
 
 pub use super::error::ClientError;
-#[doc(hidden)]
 pub use gaggle_protocol::model::cluster::calendar::Calendar;
 pub use gaggle_protocol::model::collection::Collection;
 pub use gaggle_protocol::model::media::attachment::Attachment;
-#[doc(hidden)]
 pub use gaggle_protocol::model::media::attachment::Processing;
 pub use gaggle_protocol::model::media::files::{FileHash, FileRef, MediaFiles, MediaId};
 pub use gaggle_protocol::model::payload::Payload;
@@ -64,12 +60,10 @@ pub use gaggle_protocol::model::posts::post::{
     Revision, Visibility,
 };
 pub use gaggle_protocol::model::posts::preview::LinkPreview;
-#[doc(hidden)]
 pub use gaggle_protocol::model::posts::preview::first_link;
 pub use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
 pub use gaggle_protocol::model::record::{Record, RecordKey, Value};
 pub use gaggle_protocol::model::requests::dated::Dated;
-#[doc(hidden)]
 pub use gaggle_protocol::model::requests::dated::DatedWrite;
 pub use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
 pub use gaggle_protocol::model::requests::operation::Operation;
@@ -80,7 +74,6 @@ pub use gaggle_protocol::model::requests::response::{
     Conversation, Notification, NotificationKind, PostDetails, PostView, QueryResponse, Quote, StreamEvent,
 };
 pub use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::account::ProfileExtras;
 pub use gaggle_protocol::model::users::account::{Device, FollowState, Profile, Relationship};
 pub use gaggle_protocol::model::users::personal::PersonalQuery;
@@ -88,50 +81,32 @@ pub use gaggle_protocol::order::Timestamp;
 pub use gaggle_protocol::wire::client::Written;
 
 // For the gateway.
-#[doc(hidden)]
 pub use gaggle_protocol::model::cluster::acme;
-#[doc(hidden)]
 pub use gaggle_protocol::model::media::site::{SitePictures, shortcode};
-#[doc(hidden)]
 pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
-#[doc(hidden)]
 pub use gaggle_protocol::model::requests::act::KEYED_PREFIX;
-#[doc(hidden)]
 pub use gaggle_protocol::model::requests::command::{
     Action, Draft, FilterUpdate, Focus, MediaChoice, Outcome, PostRef, ProfileUpdate,
 };
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::access;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::admin::Role;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::bulk as bulk_model;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::inbox::InboxState;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::Defaults;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::preferences::{Preferences, WebVisibility};
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::wave;
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::{auto_delete, entrance};
-#[doc(hidden)]
 pub use gaggle_protocol::model::{
     consent, delivery as delivery_model, federation as federation_model, former, relay, remote, tagged,
 };
-#[doc(hidden)]
 pub use gaggle_protocol::model::{requests::notification_filter, users::site_notice};
-#[doc(hidden)]
 pub use gaggle_protocol::reads;
 
 /// The types of administration, for the gateway and the command line.
-#[doc(hidden)]
 pub mod admin_model {
     pub use gaggle_protocol::model::requests::admin_views::*;
     pub use gaggle_protocol::model::requests::query::AdminQuery;
     pub use gaggle_protocol::model::users::admin::*;
     pub use gaggle_protocol::model::users::{metrics::*, selection::*};
 }
-#[doc(hidden)]
 pub use gaggle_protocol::model::users::{sanction, standing, strike};

@@ -28,13 +28,11 @@ fn new_id() -> u64 {
 
 impl Client {
     /// The id of a new list, filter or rule. It is the same in every retry of a request with an `Idempotency-Key`.
-    #[doc(hidden)]
     pub fn new_number(&self) -> u64 {
         self.act().and_then(|act| act.draw_number()).unwrap_or_else(new_id)
     }
 
     /// The caller's records in a collection with numeric keys: the parent's id, the child's id and the value.
-    #[doc(hidden)]
     pub async fn numbered<T>(&self, collection: Collection) -> Result<Vec<(u64, u64, T)>, ClientError>
     where
         T: for<'a> Decode<'a, ()>,
@@ -44,44 +42,37 @@ impl Client {
     }
 
     /// Gives a record a value, unless it has that value already.
-    #[doc(hidden)]
     pub async fn put(&self, of: Collection, key: RecordKey<String>, value: Value) -> Result<(), ClientError> {
         let done = if value == Value::Off { ErrorCode::NotJoined } else { ErrorCode::AlreadyJoined };
         self.write_unless(done, Operation::set(of, key, value)).await
     }
 
     /// The caller's lists, the oldest first.
-    #[doc(hidden)]
     pub async fn lists(&self) -> Result<Vec<(u64, ListSettings)>, ClientError> {
         Ok(self.numbered(Collection::List).await?.into_iter().map(|(id, _, list)| (id, list)).collect())
     }
 
     /// Creates a list, and returns its id.
-    #[doc(hidden)]
     pub async fn create_list(&self, list: &ListSettings) -> Result<u64, ClientError> {
         let id = self.new_number();
         self.put(Collection::List, key(id, 0), Value::of(list)).await.map(|()| id)
     }
 
     /// Deletes a list. Its memberships mean nothing without it.
-    #[doc(hidden)]
     pub async fn delete_list(&self, id: u64) -> Result<(), ClientError> {
         self.put(Collection::List, key(id, 0), Value::Off).await
     }
 
     /// Adds a followed account to a list.
-    #[doc(hidden)]
     pub async fn add_to_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
         self.set_members(list, &[account], Value::On).await
     }
 
-    #[doc(hidden)]
     pub async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
         self.set_members(list, &[account], Value::Off).await
     }
 
     /// Adds followed accounts to a list, or with `Value::Off` removes accounts from it.
-    #[doc(hidden)]
     pub async fn set_members(&self, list: u64, accounts: &[UserId], value: Value) -> Result<(), ClientError> {
         let set = |&account: &UserId| {
             let value = if value == Value::Off { Value::Off } else { Value::of(&ListMember { account }) };
@@ -91,7 +82,6 @@ impl Client {
     }
 
     /// The profiles of a list's members.
-    #[doc(hidden)]
     pub async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
         let names = self.read(reads::accounts::list_members(list)).await?;
         let mut members = Vec::new();
@@ -102,7 +92,6 @@ impl Client {
     }
 
     /// Mutes an account, and replaces the options of an earlier mute.
-    #[doc(hidden)]
     pub async fn mute(&self, name: &str, options: MuteOptions) -> Result<(), ClientError> {
         let set = |collection, value| Operation::set_account(collection, name, value);
         let mut ops = vec![set(Collection::Mute, Value::On)];

@@ -228,7 +228,6 @@ impl Client {
     }
 
     /// [`Self::page`] with a [`PostsQuery::floor`].
-    #[doc(hidden)]
     pub async fn page_above(
         &self,
         floor: Option<Hlc>,
@@ -406,7 +405,6 @@ impl Client {
     }
 
     /// Sends one of the [`reads`].
-    #[doc(hidden)]
     pub async fn read<T>(&self, read: reads::Read<T>) -> Result<T, ClientError> {
         self.query(read.query, read.decode).await
     }

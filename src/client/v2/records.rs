@@ -8,7 +8,6 @@ use gaggle_protocol::reads;
 
 impl Client {
     /// All the caller's records in a collection, by ascending key.
-    #[doc(hidden)]
     pub async fn own_records(&self, collection: Collection) -> Result<Vec<Item>, ClientError> {
         let mut all = Vec::new();
         let mut after = None;

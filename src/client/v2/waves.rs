@@ -15,7 +15,6 @@ use gaggle_protocol::reads;
 /// The reason that suspended users read.
 const REASON: &str = "Spam: this account took part in a wave of unsolicited posts.";
 
-#[doc(hidden)]
 impl Client {
     /// Orders the suspension of a case's senders, unless that was done. Returns the bulk actions that have work to do.
     pub async fn suspend_wave(&self, case: &Case, by: Option<UserId>) -> Result<Vec<UserId>, ClientError> {

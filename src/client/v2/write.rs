@@ -113,7 +113,6 @@ impl Client {
     }
 
     /// A write for which the error `done` means that nothing is left to do.
-    #[doc(hidden)]
     pub async fn write_unless(&self, done: ErrorCode, op: Operation) -> Result<(), ClientError> {
         match self.write(op).await {
             Err(ClientError::Refused(error)) if error.code == done => Ok(()),

@@ -27,7 +27,7 @@ pub struct AdmissionRules {
     pub in_debt: Box<[UserId]>,
 }
 
-/// What admission knows of the site besides [`AdmissionRules`], which is released and cannot gain a field.
+/// What admission knows of the site besides [`AdmissionRules`]: the limits that posts must keep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct SiteRules {
     pub(crate) settings: gaggle_base::topology::EngineSettings,

@@ -129,10 +129,10 @@ pub enum FileRequest {
     /// From a process of the same host: fetch this file from another host, and store it.
     #[n(4)]
     Pull(#[n(0)] Content),
-    /// Store these events, and send those that the sender lacks. A process before version 10 responds with `Failed`.
+    /// Store these events, and send those that the sender lacks.
     #[n(130)]
     Events(#[n(0)] EventExchange),
-    /// Describe the host's store. A process before version 10 responds with `Failed`.
+    /// Describe the host's store.
     #[n(131)]
     Replica,
     /// Read this in the host's store.
@@ -141,10 +141,10 @@ pub enum FileRequest {
     /// Pass these writes on to the primary.
     #[n(171)]
     Handover(#[n(0)] Handover),
-    /// Say until when the host's history knows each of these files. A process before version 15 responds with `Failed`.
+    /// Say until when the host's history knows each of these files.
     #[n(180)]
     Known(#[n(0)] Vec<FileHash>),
-    /// Send the whole store. Before cluster version 15, the response is `Failed`.
+    /// Send the whole store.
     #[n(181)]
     Clone,
 }

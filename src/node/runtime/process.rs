@@ -252,7 +252,7 @@ async fn run(
     program: PathBuf,
     process: &LocalProcess,
 ) -> Result<Option<Successor>, RunError> {
-    // Install this handler first. An earlier release does not make its successor ignore SIGUSR1 until then.
+    // Install this handler first, so that a restart can be requested during the start.
     let asked = restart::asked().map_err(start_error)?;
     let clock = Clock::start();
     process.check_not_running()?;

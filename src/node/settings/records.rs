@@ -10,7 +10,7 @@ use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of};
 use gaggle_protocol::model::record::Stored;
 
-/// The settings that the cluster holds, to be merged. It has none before version 10.
+/// The settings that the cluster holds, to be merged.
 pub async fn fetch(client: &Client) -> Result<Vec<Setting>, ClientError> {
     client.values().await
 }

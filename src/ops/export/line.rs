@@ -380,7 +380,7 @@ impl Line {
             Operation::Record(record) => DatedWrite::Record(record.clone()),
             Operation::Revision(Revision { post, change, .. }) if change.is_delete() => {
                 let delete = Revision { post: post.clone(), change: Change { parent, ..Change::default() } };
-                // An older cluster gets no audience, so a tombstone would reveal there that a restricted post existed.
+                // A tombstone has no audience, so it would reveal that a restricted post existed.
                 if is_public { DatedWrite::Tombstone(delete) } else { DatedWrite::Revision(delete) }
             }
             Operation::Revision(revision) => DatedWrite::Revision(revision.clone()),

@@ -435,7 +435,6 @@ impl<'de> Deserialize<'de> for Collection {
 
 positional!(Collection);
 
-/// What a client must know to plan a command for an older cluster.
 impl Collection {
     /// The texts in which an account describes itself, with their limits in characters. They are cleared when it is deleted.
     pub const PROFILE_TEXTS: [(Self, usize); 3] = [

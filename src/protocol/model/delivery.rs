@@ -1,4 +1,4 @@
-//! What the gateway that delivers reads beside the outbox. All of it is new in version 14.
+//! What the gateway that delivers reads beside the outbox.
 
 use minicbor::{Decode, Encode};
 

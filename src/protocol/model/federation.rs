@@ -255,7 +255,7 @@ pub enum Received {
     /// Makes these the account's pinned posts.
     #[n(9)]
     Pins(#[n(0)] Vec<PostId>),
-    /// Restores a deleted account, which its server has served again. This and the next three need cluster version 13.
+    /// Restores a deleted account, which its server has served again.
     #[n(10)]
     Return(#[n(0)] Box<RemoteActor>),
     /// A boost that only the account's followers may see.
@@ -446,7 +446,7 @@ pub enum Activity {
     /// Forwards the report with this key. The site signs it, so that the reporter stays unknown.
     #[n(13)]
     Report(#[n(0)] UserId),
-    /// The current counts of a poll. This and the next three need cluster version 13.
+    /// The current counts of a poll.
     #[n(14)]
     PollCounts(#[n(0)] PostId),
     /// Asks the quoted author to approve this quote.
@@ -550,7 +550,7 @@ pub enum FederationQuery {
     #[n(8)]
     Media(#[n(0)] Object, #[n(1)] UserId),
     /// The writes that carry users' choices about the first account over to the second, for the users after an id:
-    /// `Page<(UserId, Vec<Operation>)>`. This query and the next two are new in version 13.
+    /// `Page<(UserId, Vec<Operation>)>`.
     #[n(9)]
     Move(#[n(0)] UserId, #[n(1)] UserId, #[n(2)] Option<UserId>),
     /// The write that ends an account's like or boost of an author's post, by the id of its activity: `Option<Operation>`.
@@ -566,7 +566,7 @@ pub enum FederationQuery {
     /// The quote that an account has approved with this stamp: `Option<PostId>`.
     #[n(11)]
     Stamped(#[n(0)] UserId, #[n(1)] String),
-    /// `Option<RemoteAccount>`. This query and the next two are new in version 14.
+    /// `Option<RemoteAccount>`.
     #[n(12)]
     RemoteAccount(#[n(0)] UserId),
     /// The missing remote posts whose next fetch is due between two times: `Vec<PostId>`.
@@ -575,7 +575,7 @@ pub enum FederationQuery {
     /// Whether this host has a federated or deleted post, and this account may know of it: `bool`.
     #[n(14)]
     KnowsPost(#[n(0)] UserId, #[n(1)] PostId),
-    /// Like `Inboxes`, with those that wait for the end of a block: `Page<Recipient>`. Version 14, as are the next two.
+    /// Like `Inboxes`, with those that wait for the end of a block: `Page<Recipient>`.
     #[n(20)]
     Recipients(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
     /// What must be sent now in place of a queued activity: `Vec<Activity>`.
@@ -584,13 +584,13 @@ pub enum FederationQuery {
     /// An account's followers on other servers than its own, after an id: `Page<Follower>`.
     #[n(22)]
     Followers(#[n(0)] UserId, #[n(1)] Option<UserId>),
-    /// The local account that must forward an activity, unless that is queued already: `Option<UserId>`. Version 16.
+    /// The local account that must forward an activity, unless that is queued already: `Option<UserId>`.
     #[n(23)]
     Forwarder(#[n(0)] Forward),
-    /// An account on the server of this one that may read a restricted post: `Option<UserId>`. Version 16.
+    /// An account on the server of this one that may read a restricted post: `Option<UserId>`.
     #[n(24)]
     ReaderAtServer(#[n(0)] UserId, #[n(1)] PostId),
-    /// The text of each of up to 100 [aliases](former::Alias), by their keys: `Vec<Option<String>>`. Version 17.
+    /// The text of each of up to 100 [aliases](former::Alias), by their keys: `Vec<Option<String>>`.
     #[n(25)]
     Aliases(#[n(0)] Vec<UserId>),
 }
@@ -629,7 +629,7 @@ pub struct AccountState {
     pub is_followed: bool,
     #[n(6)]
     pub migration: Migration,
-    /// The cluster version, if it is 13 or later.
+    /// The cluster version.
     #[n(7)]
     pub version: Option<u16>,
 }

@@ -1,7 +1,7 @@
 //! Turns a command into the operations that it stands for.
 //!
-//! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and, during an
-//! upgrade, in a client whose primary knows no commands. Each step then passes the ordinary admission.
+//! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and in a client that checks
+//! whether a command would change anything. Each step then passes the ordinary admission.
 //!
 //! The main step has the request's id. Every other step's id derives from that and from the key that it writes. A retry
 //! at any host therefore finds the stored steps, and adds the rest. It does not complete a block or a scheduled post
@@ -79,7 +79,7 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         | Action::ExpireRemote(..)
         | Action::TakeOver(..)
         | Action::CheckpointInbox(_) => {
-            return Err(Reason::OldCluster.into());
+            return Err(bad_request("only a primary can plan this command"));
         }
     }
     Ok(plan)

@@ -1,4 +1,4 @@
-//! Sign-ups and the addresses of accounts. Only gateways read these, for themselves. Before cluster version 14 they are empty.
+//! Sign-ups and the addresses of accounts. Only gateways read these, for themselves.
 
 use super::read::{Read, decoder};
 use crate::model::collection::Collection;

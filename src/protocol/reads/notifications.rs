@@ -25,8 +25,8 @@ pub fn filtered() -> Read<Vec<Notification>> {
     Read::new(Query::Personal(PersonalQuery::FilteredNotifications), decoder!(Notifications { found, .. } => found))
 }
 
-/// What apps have been shown of the inbox; `None` in an older cluster.
-pub fn inbox() -> Read<Option<InboxState>> {
+/// What apps have been shown of the inbox.
+pub fn inbox() -> Read<InboxState> {
     Read::tagged(Query::Personal(PersonalQuery::Inbox(Hlc::ZERO)))
 }
 

@@ -18,8 +18,8 @@ pub fn version() -> Read<u16> {
     Read::tagged(Query::Version)
 }
 
-/// The corrections of dates; `None` in an older cluster.
-pub fn calendar() -> Read<Option<Calendar>> {
+/// The corrections of dates.
+pub fn calendar() -> Read<Calendar> {
     Read::tagged(Query::Calendar)
 }
 

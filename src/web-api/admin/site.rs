@@ -219,8 +219,6 @@ async fn announce(Admin(staff): Admin, Params(params): Params<AnnouncementParams
     if let Some(known) = all.iter().find(|known| known.text == text) {
         return json(&serde_json::json!({"id": ids::of_timestamp(known.id)}));
     }
-    // A cluster before version 13 does not check this itself.
-    Announcement::check_new(all.len()).map_err(ApiError::invalid)?;
     let id = listing::now();
     let event = Event::new("create_announcement").detail(&text);
     set(&staff, event, announcement_place(id), Value::of(&Text { text })).await?;

@@ -61,13 +61,7 @@ impl Window {
     }
 
     pub(crate) async fn open(client: &Client) -> ApiResult<Self> {
-        Ok(match client.open_inbox().await? {
-            Some(state) => Self::of(&state),
-            None => Self {
-                cleared: stored_timestamp(client, Collection::NotificationsCleared).await?,
-                newest: Hlc(u64::MAX),
-            },
-        })
+        Ok(Self::of(&client.open_inbox().await?))
     }
 }
 

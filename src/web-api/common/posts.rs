@@ -63,8 +63,7 @@ pub(crate) fn is_reply(post: &PostView) -> bool {
         || post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
 }
 
-/// Whether a post is unlisted. During a rolling upgrade, a process older than cluster version 4 still returns those in
-/// public timelines and searches, and relies on the gateway to drop them. It never returns a restricted post.
+/// Whether a post is unlisted, and so stays out of public lists.
 pub(crate) fn is_unlisted(post: &PostView) -> bool {
     post.visibility() == Visibility::Unlisted
 }

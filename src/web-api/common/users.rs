@@ -99,8 +99,7 @@ pub(crate) async fn related(
 /// Responds with one page of the users who are related to a user or a post.
 pub(crate) async fn related_response(caller: &Caller, uri: &Uri, params: &PageParams, accounts: Related) -> ApiResult {
     let page = params.page(PageSize::ACCOUNTS);
-    // Programs written for earlier releases pass the id of the last account that they got. A primary that does not know
-    // the account in a range takes it from here too.
+    // Some programs pass the id of the last account that they got, instead of following the `Link` header.
     let last = params.max_id.1.map(ids::of_user).or(params.max_id.0.map(|id| id.to_string()));
     let last = last.and_then(|id| ids::user_ref(&id));
     let is_after_account = last.is_some() && params.max_id.1.is_none();

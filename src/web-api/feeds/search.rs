@@ -136,7 +136,7 @@ struct DirectoryParams {
     order: Option<DirectoryOrder>,
 }
 
-/// All discoverable accounts. Before cluster version 6 they are ordered by name.
+/// All discoverable accounts.
 async fn directory(caller: Caller, Params(params): Params<(DirectoryParams, Offset, PageParams)>) -> ApiResult {
     let (DirectoryParams { order }, offset, page) = params;
     let window = Window::new(offset, &page, PageSize::ACCOUNTS);

@@ -1,4 +1,4 @@
-//! Trends, the timeline of a trending link, and the site's activity. They are empty while older processes remain.
+//! Trends, the timeline of a trending link, and the site's activity.
 
 use axum::http::Uri;
 use serde::Deserialize;

@@ -73,10 +73,6 @@ async fn change_policy(User(caller): User, Path(id): Path<String>, Params(params
 
 async fn list(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    // The cluster has no quotes yet, and its older processes do not know the list.
-    if post.details.quote_policy.is_none() {
-        return Ok(empty_list());
-    }
     timeline_response(&caller, &uri, &page, &[Timeline::Quotes(post.post_id())], |quote| quote.quoted().is_some()).await
 }
 

@@ -90,10 +90,6 @@ async fn react(User(caller): User, Path((id, name)): Path<(String, String)>) -> 
     if is_new && !is_emoji(&name) && !caller.gateway.site().await.emoji.contains_key(&name) {
         return Err(ApiError::invalid("Name is not a recognized emoji"));
     }
-    // A cluster before version 13 does not check this itself.
-    if is_new {
-        Announcement::check_new_reaction(known.reactions.len()).map_err(ApiError::invalid)?;
-    }
     let key = RecordKey::Id(Announcement::reaction_key(known.id, &name));
     // The user's write comes first, so that the user's quota bounds the operators' records too.
     toggle(&caller.client, Operation::set(Collection::AnnouncementReaction, key.clone(), Value::On)).await?;

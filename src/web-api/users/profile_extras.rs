@@ -1,4 +1,4 @@
-//! The profile settings that need cluster version 9 or later: opt-outs, picture descriptions, attribution and further fields.
+//! Further profile settings: opt-outs, picture descriptions, attribution and further fields.
 
 use serde::Deserialize;
 

@@ -105,22 +105,18 @@ fn severities(site: &Site, account: &RemoteAccount) -> ApiResult<[Option<Severit
 async fn apply(site: &Site, account: &RemoteAccount) -> ApiResult<()> {
     let severities = severities(site, account)?;
     let is = |severity| severities.contains(&Some(severity));
-    let has = |collection, state| {
-        account.by_server.as_ref().map_or(state == SanctionState::ByDomain, |all| all.contains(&collection))
-    };
+    let has = |collection| account.by_server.as_ref().is_some_and(|all| all.contains(&collection));
     let blocked = |severity| is(severity).then_some(Source::Block);
     let by_origin = account.suspended_at_origin.map(|_| Source::Origin);
     let sanctions = [
         (Collection::Suspend, account.suspension, blocked(Severity::Suspend).or(by_origin)),
         (Collection::Silence, account.silence, blocked(Severity::Silence)),
     ];
-    // An older cluster knows one cause at a time.
-    let has_causes = account.by_server.is_some();
     for (collection, state, wanted) in sanctions {
-        let (step, value) = match (wanted, has(collection, state)) {
+        let (step, value) = match (wanted, has(collection)) {
             (Some(source), _) if state == SanctionState::Off => (Step::Impose(source), Value::On),
-            (Some(Source::Block), false) if has_causes => (Step::Impose(Source::Block), Value::On),
-            (None, true) => (if has_causes { Step::Unblock } else { Step::Reset(None) }, Value::Off),
+            (Some(Source::Block), false) => (Step::Impose(Source::Block), Value::On),
+            (None, true) => (Step::Unblock, Value::Off),
             (_, _) => continue,
         };
         let id = step.request_id(&site.client.new_request_id());

@@ -70,7 +70,7 @@ impl Watch {
             let value = if gateway.holds_waves { Value::On } else { Value::Off };
             self.unstored.push_back(vec![Operation::set_own(Collection::HoldingWaves, value)]);
         }
-        let has_more = scan.has_more && scan.contacts.is_some();
+        let has_more = scan.has_more;
         let pause = if scan.contacts.as_ref().is_none_or(Vec::is_empty) { PAUSE_IDLE } else { PAUSE_BUSY };
         self.unstored.extend(self.detector.handle_scan(scan));
         Ok(if has_more || !self.unstored.is_empty() { Duration::ZERO } else { pause })

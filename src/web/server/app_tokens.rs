@@ -1,7 +1,7 @@
 //! An app's own tokens, which the `client_credentials` grant issues. They belong to no user.
 //!
-//! A token is `app.ID.SECRET` with a random secret, and is valid while its record says so. Before cluster version 6 there are
-//! no such records, and `SECRET` is the client secret. That older form is valid until a record revokes it.
+//! A token is `app.ID.SECRET` with a random secret, and is valid while its record says so. Apps may still hold tokens of
+//! earlier releases, which have no record, and whose `SECRET` is the client secret. Those are valid until a record revokes them.
 
 use std::net::IpAddr;
 

@@ -165,7 +165,7 @@ impl Gateway {
         TextLimit::of_site(self.settings.engine.post_chars)
     }
 
-    /// The most attachments of a new post. Admission allows fewer until every host is upgraded.
+    /// The most attachments of a new post.
     pub fn attachments_max(&self) -> usize {
         self.settings.engine.attachments.unwrap_or(gaggle_base::limits::POST_ATTACHMENTS_MAX)
     }
@@ -222,7 +222,7 @@ impl Gateway {
         self.accounts.find(&self.client, base, &self.site().await, names).await
     }
 
-    /// The cluster's public VAPID key; empty before cluster version 7.
+    /// The cluster's public VAPID key.
     pub async fn push_key(&self) -> String {
         self.push_key.public(&self.client).await
     }

@@ -299,8 +299,6 @@ async fn lock(session: &Session, name: &str, request: RequestOptions) -> Result<
     let name = session.local_name(name).await;
     let user = client.read(reads::admin::account(name.clone())).await?.profile.user;
     let turn_on = |collection| vec![Operation::set_account(collection, name.clone(), Value::On)];
-    // In an older cluster, this fails before anything has changed.
-    client.read(reads::standing::locked(Vec::new())).await?;
     let id = request.id(client);
     if !client.read(reads::records::has_request(id.clone())).await? {
         client.moderate(vec![Event::new("suspend_account").account(user)], turn_on(Collection::Suspend)).await?;

@@ -11,7 +11,7 @@ use crate::display::when::Reading;
 use crate::failure::{Failure, Kind, Retry};
 use crate::input::text_within;
 use crate::options::visibility;
-use crate::output::{Output, Paint, count_text, rfc3339, seconds_text};
+use crate::output::{Output, Paint, rfc3339, seconds_text};
 use crate::runner::UserCommand;
 use crate::session::Session;
 use crate::session::gateway::Uploader;
@@ -161,13 +161,12 @@ pub(crate) fn print(output: Output, profile: &Profile) -> Result<(), Failure> {
     }
     if profile.follow_requests > 0 {
         value["follow_requests"] = json!(profile.follow_requests);
-        own += &format!(", follow requests: {}", count_text(profile.follow_requests));
+        own += &format!(", follow requests: {}", profile.follow_requests);
     }
     let lock = if *locked { " [locked]" } else { "" };
     let also = if display_name.is_empty() { String::new() } else { format!(" ({})", escape(display_name)) };
     let about = if about.is_empty() { String::new() } else { format!("\n    {}", escape_lines(&about)) };
     let name = output.paint(Paint::Name, &escape(name));
-    let [posts, following, followers] = [*posts, *following, *followers].map(count_text);
     let counts = format!("posts: {posts}, following: {following}, followers: {followers}{own}");
     let counts = match remote {
         Some(remote) => {

@@ -47,8 +47,7 @@ impl WaveDetector {
 
     /// Returns the transactions that must be stored, in order, before the next scan. A wave follows its first posts.
     pub fn handle_scan(&mut self, scan: Scan) -> Vec<Vec<Operation>> {
-        // The same entries are read again once the primary is upgraded.
-        let Some(contacts) = scan.contacts else { return Vec::new() };
+        let contacts = scan.contacts.unwrap_or_default();
         self.cursor = scan.next;
         self.shared.extend(scan.shared.into_iter().flatten());
         self.shared.drain(..self.shared.len().saturating_sub(SHARED_MAX));

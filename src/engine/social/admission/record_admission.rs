@@ -142,7 +142,7 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
         return true;
     }
     // A host that is cut off may lack the write that this one undoes. It stores the undo if the caller would treat
-    // "nothing to do" as success, as older gateways and clients that clear a text do.
+    // "nothing to do" as success, as gateways and clients that clear a text do.
     let may_undo = record.value == Value::Off
         && cx.rules.is_cut_off
         && (cx.rules.source == Source::Door || record.key == RecordKey::Own);

@@ -33,7 +33,7 @@ pub(crate) fn capture(cx: Context<'_>, report: &Record) -> Vec<Record> {
         return Vec::new();
     };
     let report = Triage::key(cx.user, *id);
-    // Before version 16, a post can be too large to copy. It must still be reportable.
+    // A post that cannot be copied must still be reportable.
     let is_storable = |record: &Record| record.since() <= cx.version && policy::check(record, operator_id()).is_ok();
     let record = |post| {
         let evidence = copy(cx, report, post)?;

@@ -285,8 +285,8 @@ pub(super) fn mentioned(rows: &dyn Rows, parent: Option<&PostId>, text: Written<
         .chain(federated::mentioned(rows, text))
 }
 
-/// The parsing rules that a new post or edit records. It records none if those of the first release read it the same way, or
-/// if older processes remain. A post that is too long for those always does, and then waits for the upgrade.
+/// The parsing rules that a new post or edit records. It records none if it is short, and those of the first release read
+/// it the same way.
 pub(super) fn syntax(cx: Context<'_>, post: &Post) -> Option<Syntax> {
     let text = post.written();
     let is_account = |name: &&str| names::resolve_name(cx.rows, name).is_some();

@@ -15,7 +15,7 @@ const CONTENT_TYPE_BYTES_MAX: usize = 64;
 
 /// The BLAKE3 hash of a file's content, which is also its name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct FileHash(#[doc(hidden)] pub [u8; 32]);
+pub struct FileHash(pub [u8; 32]);
 
 impl From<blake3::Hash> for FileHash {
     fn from(hash: blake3::Hash) -> Self {
@@ -46,7 +46,7 @@ impl FromStr for FileHash {
 
 /// The id of an upload, unique among those of its owner. It is random, so a URL that contains it cannot be guessed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct MediaId(#[doc(hidden)] pub UserId);
+pub struct MediaId(pub UserId);
 
 impl MediaId {
     /// The id with these bytes, which the caller draws at random.

@@ -10,7 +10,7 @@ use gaggle_base::id::UserId;
 
 /// The id of a conversation: all direct messages among one set of accounts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct ConversationId(#[doc(hidden)] pub UserId);
+pub struct ConversationId(pub UserId);
 
 impl ConversationId {
     /// The conversation among these accounts, in any order. The viewer is one of them.

@@ -42,7 +42,7 @@ use gaggle_base::time::{Hlc, Wall};
 /// A request that the primary expands into [`Operation`]s, which take effect together or not at all.
 ///
 /// Unlike an operation, a command can return the post or profile that it has changed. The type is opaque, so that new
-/// commands can be added. It needs cluster version 9.
+/// commands can be added.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(transparent)]
 pub struct Command(#[n(0)] pub Box<Action>);
@@ -94,24 +94,23 @@ pub enum Action {
     #[n(240)]
     Receive(#[n(0)] Received),
     /// Erases some of the remote posts before the second timestamp that no local user has touched. Only for operators.
-    /// The first timestamp is the last outcome's `next`. Only primaries of version 11 read it: later ones store their position.
+    /// The first timestamp is the last outcome's `next`. It is ignored, because a primary stores its position.
     #[n(241)]
     ExpireRemote(#[n(0)] Hlc, #[n(1)] Hlc),
     /// Moves the late items of the caller's inbox to its top, and records how far it is shown. It has the stable timestamp of
-    /// the inbox's state. Only for gateways, since cluster version 13.
+    /// the inbox's state. Only for gateways.
     #[n(250)]
     CheckpointInbox(#[n(0)] Hlc),
     /// Changes a filter, and then writes its rules.
     #[n(11)]
     UpdateFilter(#[n(0)] FilterUpdate, #[n(1)] Vec<Operation>),
-    /// Applies or undoes the next part of a bulk action. Only for operators, since cluster version 14.
+    /// Applies or undoes the next part of a bulk action. Only for operators.
     #[n(144)]
     AdvanceBulk(#[n(0)] gaggle_base::id::UserId),
-    /// Ends some follows of a remote account, if a suspension of this time still holds. Only for operators, since
-    /// cluster version 15.
+    /// Ends some follows of a remote account, if a suspension of this time still holds. Only for operators.
     #[n(184)]
     EndFollows(#[n(0)] gaggle_base::id::UserId, #[n(1)] Hlc),
-    /// Commits a batch of the takeover's pass with this id. Only for operators, since cluster version 17.
+    /// Commits a batch of the takeover's pass with this id. Only for operators.
     #[n(185)]
     TakeOver(#[n(0)] gaggle_base::id::UserId, #[n(1)] FormerBatch),
     /// Boosts a post, which must be in the scope, and returns the boost. Without a visibility, it has the caller's default.

@@ -187,7 +187,7 @@ pub struct PostsQuery {
     #[n(4)]
     pub after: Option<Hlc>,
     /// For callers that page by timestamp: the response may omit the posts before this one, and with `before` its cursors
-    /// may be empty. A primary before version 15 rejects it.
+    /// may be empty.
     #[n(5)]
     pub floor: Option<Hlc>,
 }
@@ -290,7 +290,7 @@ pub enum AdminQuery {
     /// One page of bulk actions, or of those with this subject.
     #[n(145)]
     BulkActions(#[n(0)] Option<UserId>, #[n(1)] TimeRange),
-    /// One page of local and remote accounts. This and the next seven need cluster version 14.
+    /// One page of local and remote accounts.
     #[n(146)]
     Selected(#[n(0)] Box<Selection>, #[n(1)] TimeRange),
     /// The same with only their ids.
@@ -314,7 +314,7 @@ pub enum AdminQuery {
     /// Some of the writes that end an account's follows with a domain that it blocks. Only for operators.
     #[n(1441)]
     BlockedFollows(#[n(0)] UserId, #[n(1)] String),
-    /// A query about spam waves. Since cluster version 14, like the next two.
+    /// A query about spam waves.
     #[n(152)]
     Waves(#[n(0)] WaveQuery),
     /// The trends at a time, including rejected ones, from an offset and up to a limit.
@@ -523,7 +523,7 @@ pub enum Query {
     /// A read for the automatic deletion of posts. Only for gateways.
     #[n(161)]
     AutoDelete(#[n(0)] AutoDeleteQuery),
-    /// The cluster version, as a value. A primary of version 15 or later tells everybody.
+    /// The cluster version, as a value.
     #[n(185)]
     Version,
 }

@@ -8,7 +8,7 @@ use crate::model::record::Value;
 use crate::model::users::standing::Severance;
 use gaggle_base::id::UserId;
 
-/// A read about the effects of moderation. Only gateways and operators send it, since cluster version 14.
+/// A read about the effects of moderation. Only gateways and operators send it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum StandingQuery {

@@ -21,7 +21,7 @@ pub enum TextError {
         "Text has {0} bytes: the limit is 1,000 characters and 5,000 bytes, with links and emoji at their full size"
     )]
     TooLarge(usize),
-    /// The warning has more than 1,000 code points, which older clients cannot decode.
+    /// The warning has more than 1,000 code points.
     #[error("The content warning is too long: the limit is 1,000 characters")]
     WarningTooLong,
     /// There is a control character other than a line break.
@@ -47,7 +47,7 @@ pub struct TextLimit {
     pub bytes: usize,
 }
 
-/// The limit that every site allows, also before cluster version 16.
+/// The limit that every site allows.
 impl Default for TextLimit {
     fn default() -> Self {
         Self { chars: limits::POST_CHARS_MAX, bytes: limits::TEXT_BYTES_MAX }

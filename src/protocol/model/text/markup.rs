@@ -1,6 +1,6 @@
 //! A post in Markdown is stored as the text that a reader sees, with a [`Markup`] beside it.
 //!
-//! So filters, search and older clients need no parser. Neither does the merge, whose indexes must not change with the
+//! So filters, search and bots need no parser. Neither does the merge, whose indexes must not change with the
 //! version of a library.
 
 use minicbor::{Decode, Encode};

@@ -267,7 +267,7 @@ pub enum PersonalQuery {
     #[n(230)]
     Inviter,
     /// The state of the caller's inbox, as a value. The primary ignores the timestamp. This query and the next
-    /// four are only for gateways, since cluster version 13.
+    /// four are only for gateways.
     #[n(250)]
     Inbox(#[n(0)] Hlc),
     /// Whether a request with this id is stored for the caller or the operators, as a value.
@@ -283,8 +283,7 @@ pub enum PersonalQuery {
     /// The first page also has the state.
     #[n(254)]
     InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32),
-    /// When the request with this id was stored for the caller or the operators, as a value. Only for gateways, since wire
-    /// version 14.
+    /// When the request with this id was stored for the caller or the operators, as a value. Only for gateways.
     #[n(255)]
     RequestDate(#[n(0)] RequestId),
     /// How long a new post may be.
@@ -296,7 +295,7 @@ pub enum PersonalQuery {
 }
 
 impl PersonalQuery {
-    /// Whether it serves the guarantees for apps. Only gateways send those, and they need cluster version 13.
+    /// Whether it serves the guarantees for apps. Only gateways send those.
     pub fn is_for_apps(&self) -> bool {
         use PersonalQuery::{DeletedBy, HasRequest, Inbox, InboxPage, IsRevoked, RequestDate};
         matches!(self, Inbox(_) | HasRequest(_) | DeletedBy(_) | IsRevoked(_) | InboxPage(..) | RequestDate(_))

@@ -23,7 +23,7 @@ pub enum AccountOrigin {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 #[cbor(map)]
 pub struct Selection {
-    /// The conditions that older clusters know too.
+    /// The conditions on the account's state and name.
     #[n(0)]
     pub filter: AccountFilter,
     #[n(1)]

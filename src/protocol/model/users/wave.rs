@@ -140,7 +140,7 @@ pub struct Scan {
     /// Whether the cluster filters the posts of waves.
     #[n(4)]
     pub is_holding: bool,
-    /// An older primary omits this and the next.
+    /// The contacts that the scanned entries have made.
     #[n(5)]
     pub contacts: Option<Vec<Contact>>,
     /// The payloads that established members have published themselves.

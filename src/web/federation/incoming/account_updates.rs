@@ -37,7 +37,7 @@ pub(crate) async fn apply(fetcher: &mut Fetcher<'_>, activity: &Activity, actor:
     let second = |time: Option<Wall>| time.map(|time| time.0 / 1_000_000);
     let may_be_older = known.updated.is_none() && second(date) < second(known.delivered);
     let is_recent = !may_be_older && date.is_some_and(|date| fetch_may_predate(date, site.now()));
-    // An older cluster has no job that could bring the change later.
+    // Until the cluster is upgraded, there is no job that could bring the change later.
     if !is_recent && site.client.supports(capability::LATE_UPDATES).await? {
         match accounts::fetch(fetcher, &actor.id).await {
             Ok(served) if *served == *actor => {}

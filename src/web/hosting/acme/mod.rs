@@ -15,7 +15,7 @@
 //!
 //! `tests/it/hosting/acme.rs` runs it against Pebble.
 //!
-//! Renewal shares the turns, backoff and HTTP client of jobs, but keeps its own record, which older gateways read.
+//! Renewal shares the turns, backoff and HTTP client of jobs, but keeps its own record.
 
 mod challenge;
 mod exposure;

@@ -4,7 +4,7 @@
 //! contributes keys by the [`rules`]. A count is a key that many sources contribute, and an index row is a key that one
 //! does. The merge withdraws a source's keys before it changes, and adds them afterwards ([`update`]).
 //!
-//! The rows exist from cluster version 10, so no older process, which would not update them, can write to their store.
+//! A store of an earlier release builds these rows when its version is raised.
 //! They are built in bounded steps ([`build`]). Until then [`Derived::open`] returns `None`, and reads scan.
 //!
 //! This module's tests and the simulator compare them with a rebuild and with a recount.
