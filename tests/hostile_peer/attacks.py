@@ -104,7 +104,7 @@ async def peer_with_other_keys(scene):
     master.abandon()
     conns = [await dial(scene.port, configure(PEER, key)) for key in (scene.stranger, scene.ann, stolen)]
     for conn in conns[:2]:
-        conn.send(conn.stream(uni=True), b"\x00" + frame(b"\x01\x01\x05lenss\x01\x01\x01"))
+        conn.send(conn.stream(uni=True), b"\x00" + frame(b"\x12\x12\x05lenss\x01\x01\x01"))
     return "the processes' ALPN and Hello with a stranger's key, ann's key, M1's certificate and another key", await all_end(conns, 3)
 
 

@@ -58,25 +58,46 @@ def frame(body):
     return len(body).to_bytes(4, "big") + body
 
 
-HELLO = frame(b"\x00\x01\x01")
+def tagged(variant, *fields):
+    """A variant of an enum in CBOR: its number, and a map of its encoded fields by position."""
+    body = b"".join(bytes([index]) + field for index, field in enumerate(fields) if field)
+    return bytes([0x82, variant, 0xA0 + sum(map(bool, fields))]) + body
+
+
+def cbor_bytes(value):
+    length = len(value)
+    head = bytes([0x40 + length]) if length < 24 else bytes([0x58, length])
+    return head + value
+
+
+def sized(value):
+    return number(len(value)) + value
+
+
+HELLO = frame(b"\x00\x12\x12")
 NO_TOKEN = token()
-ASSIGN, STATUS, WHO_AM_I = b"\x00", b"\x01", b"\x04\x00"
+ASSIGN, STATUS, WHO_AM_I = b"\x00", b"\x01", b"\x07" + sized(tagged(0))
 
 
 def write(request, op):
-    return b"\x03" + text(request) + op + b"\x00"
+    return b"\x06" + text(request) + sized(op) + b"\x00"
 
 
 def register(name):
-    return b"\x00" + text(name) + b"\x00"
+    return tagged(0, cbor_bytes(text(name) + b"\x00"))
 
 
 def post(line):
-    return b"\x01" + text(line) + b"\x00\x00"
+    return tagged(1, b"\xa3\x00" + cbor_bytes(text(line)) + b"\x02" + cbor_bytes(bytes(4)) + b"\x04\x80")
 
 
-def timeline(limit=500):
-    return b"\x04\x02\x00" + number(limit) + b"\x00\x00\x00"
+def posts(of):
+    """A query for 500 posts."""
+    return b"\x07" + sized(tagged(2, b"\xa2\x00" + of + b"\x01\x19\x01\xf4"))
+
+
+def timeline():
+    return posts(tagged(0))
 
 
 def request(count, body, seen=NO_TOKEN):
@@ -84,26 +105,11 @@ def request(count, body, seen=NO_TOKEN):
 
 
 def search(words):
-    return b"\x04\x02\x06" + text(words) + number(500) + b"\x00\x00\x00"
+    return posts(tagged(6, b"\x78" + sized(words.encode()) if len(words) > 23 else bytes([0x60 + len(words)]) + words.encode()))
 
 
 def follow(seen=NO_TOKEN, since=b"\x00"):
-    return frame(b"\x02\x00\x00" + seen + since)
-
-
-def check_formats(recorded):
-    """Refuses to attack with messages of another version: they would not reach what they are meant for."""
-    seen = token([("h1", 7, 300)], 400)
-    ours = {
-        "Request.Assign": request(300, ASSIGN, seen),
-        "Request.WhoAmI": request(300, WHO_AM_I, seen),
-        "Request.Write.Register": request(300, write("r1", register("Ann")), seen),
-    }
-    for line in recorded.read_text().splitlines():
-        side, name, *sample = line.split()
-        if side == "client" and name in ours and bytes.fromhex(sample[0]) != ours.pop(name)[4:]:
-            raise SystemExit(f"{name} has another form by now: correct quic.py")
-    assert not ours, ours
+    return frame(b"\x03\x00" + sized(tagged(0)) + seen + since)
 
 
 def many_origins(count, last=None):

@@ -148,6 +148,34 @@ async fn an_early_backup_is_migrated() {
     check_early(&cluster, &early_posts()[..2]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_early_store_that_the_first_release_has_written_to_is_migrated() {
+    let mut cluster = unpack("host-262ff237-continued.txt");
+    start(&mut cluster).await;
+    login(&cluster, &["cat"]).await;
+    assert_eq!(read(&cluster, "timeline --as cat", &["text"]).await, json!([["later"]]));
+    check_early(&cluster, &early_posts()).await;
+}
+
+/// Each host raises its store by many versions without waiting for the others, and has posts that they lack.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hosts_that_were_stopped_with_unreplicated_writes_are_upgraded_together() {
+    let mut cluster = unpack("hosts-version-9-apart.txt");
+    start(&mut cluster).await;
+    login(&cluster, &["ann", "eve"]).await;
+
+    let public = HOSTS.map(|host| [format!("{host}-public")]);
+    let all = HOSTS.map(|host| ["public", "followers"].map(|audience| [format!("{host}-{audience}")])).concat();
+    let all = json!([vec![["common".to_owned()]], all].concat());
+    for host in HOSTS {
+        let ids = async |command: &str| read(&cluster, &format!("{command} --via {host}"), &["id"]).await;
+        assert_eq!(ids("timeline --as ann").await, all, "{host}");
+        assert_eq!(ids("timeline --user bob --as eve").await, json!(public), "{host}");
+        assert_eq!(ids("search #apart --as eve").await.as_array().unwrap().len(), public.len(), "{host}");
+    }
+    once_upgraded(&cluster, &["post", "new", "--visibility", "followers", "--members-only", "--as", "ann"]).await;
+}
+
 /// Checks what the scenario `version-3` wrote, as far as an export contains it.
 async fn check_content(cluster: &Cluster) {
     login(cluster, &["eve", "bob", "ann"]).await;

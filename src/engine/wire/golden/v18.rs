@@ -1,10 +1,12 @@
 //! Golden bytes of version 18.
 
 use super::tagged::post_id;
-use super::{check, sample};
+use super::{check, host, process, sample};
 use crate::replica::cutoff;
 use crate::replica::payload::Payload as _;
+use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{ActorDraft, DomainRule, Severity};
 use gaggle_protocol::model::job::Task;
@@ -18,6 +20,7 @@ use gaggle_protocol::model::requests::query::{Scope, Timeline};
 use gaggle_protocol::model::requests::response::PostDetails;
 use gaggle_protocol::model::users::account::Relationship;
 use gaggle_protocol::model::users::preferences::WebVisibility;
+use gaggle_protocol::wire::event_states::{OutsideService, State};
 
 #[test]
 fn audiences_have_their_golden_bytes() {
@@ -76,4 +79,35 @@ fn ended_records_and_late_updates_have_their_golden_bytes() {
         sample("DomainRule", Value::of(&rule)),
     ]);
     check("wire-18-endings.txt", samples);
+}
+
+#[test]
+fn the_kinds_of_errors_alarms_and_events_have_their_golden_bytes() {
+    let error = |reason: &Reason| sample(&format!("Reason.{}", reason.name()), Refusal::from(*reason));
+    let mut samples = Vec::from_iter(Reason::ALL.iter().map(error));
+
+    let alarms = [
+        AlarmKind::HostDown(host()),
+        AlarmKind::Lag(host()),
+        AlarmKind::Gateway(process()),
+        AlarmKind::Clocks,
+        AlarmKind::GatewayBlocked(host()),
+    ];
+    for (number, kind) in alarms.into_iter().enumerate() {
+        samples.push(sample(&format!("Alarm.{number}"), Value::of(&ActiveAlarm::new("k", "t").of_kind(kind))));
+    }
+
+    let services = [
+        OutsideService::Mail,
+        OutsideService::Push,
+        OutsideService::Deliveries,
+        OutsideService::Webhook,
+        OutsideService::Ping,
+        OutsideService::AlertMail("ann".into()),
+    ];
+    let others = [State::Works(OutsideService::Mail), State::Accepted("s".into())];
+    for (number, state) in services.into_iter().map(State::Fails).chain(others).enumerate() {
+        samples.push(sample(&format!("State.{number}"), Value::of(&state)));
+    }
+    check("wire-18-kinds.txt", samples);
 }

@@ -48,10 +48,10 @@ fn the_post_count_is_not_capped_and_omits_boosts() {
     host.post(2, "hello");
     let post = host.posts(1, Timeline::Public)[0].post_id();
     host.ask(1, Operation::set_post(Collection::Boost, post, Value::On));
-    (0..limits::COUNT_MAX + 1).for_each(|_| drop(host.post(1, "again")));
+    (0..10_001).for_each(|_| drop(host.post(1, "again")));
     let question = Query::Profiles(vec!["ann".into()]);
     let Ok(QueryResponse::Profiles { profiles: people, .. }) = host.read(&(user(1), question)) else {
         panic!("no people")
     };
-    assert_eq!(people[0].posts, limits::COUNT_MAX + 1);
+    assert_eq!(people[0].posts, 10_001);
 }
