@@ -291,7 +291,7 @@ fn run_node(frame: ClientFrame) -> Vec<Output> {
     let client = ClientId(1);
     node.handle_input(
         at(500),
-        Input::ClientOpened { client, key: Some(key()), rank: Rank::Person, addr: Ipv4Addr::LOCALHOST.into() },
+        Input::ClientOpened { client, key: Some(key()), rank: Rank::User, addr: Ipv4Addr::LOCALHOST.into() },
         &mut out,
     );
     for ms in [600, 2_000, 5_000] {

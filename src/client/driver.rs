@@ -75,7 +75,7 @@ pub(super) fn start(
         token: options.token,
         standby: options.standby,
         standby_after: STANDBY_AFTER + jitter(STANDBY_JITTER),
-        login: if options.identity.is_some() { Login::Person } else { Login::Anonymous },
+        login: if options.identity.is_some() { Login::User } else { Login::Anonymous },
     });
     let (commands, command_receiver) = mpsc::channel(limits::CLIENT_REQUESTS_MAX);
     let (events, event_receiver) = mpsc::channel(limits::INPUTS_WAITING_MAX);

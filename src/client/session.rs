@@ -205,7 +205,7 @@ impl Session {
         if self.directors.awaits_second_opinion() {
             return;
         }
-        if self.login == Login::Person {
+        if self.login == Login::User {
             let may_return = self.may_return();
             let left =
                 if may_return { self.server.return_home(&mut self.cx) } else { self.server.settle(&mut self.cx) };

@@ -65,7 +65,7 @@ pub type Api = fn() -> Routes;
 
 /// Selects the process whose gateway to run.
 #[derive(Debug, Clone)]
-pub struct DoorOptions {
+pub struct GatewayOptions {
     /// The cluster's topology.
     pub topology: Topology,
     /// The path of the topology file. Paths in the topology are relative to its folder.
@@ -76,7 +76,7 @@ pub struct DoorOptions {
 
 /// Serves the web UI and the API at `addr`, and blocks until the process exits. Returns an error if the address or the
 /// certificate cannot be used.
-pub fn run(options: &DoorOptions, addr: SocketAddr, api: Api) -> std::io::Result<()> {
+pub fn run(options: &GatewayOptions, addr: SocketAddr, api: Api) -> std::io::Result<()> {
     // The caller may have built the topology without this file.
     let settings = gaggle_base::topology::load(&options.file).map(|(_, settings)| settings).unwrap_or_default();
     let opened = open(options, &settings, addr).map_err(|(error, _)| error)?;
@@ -85,7 +85,7 @@ pub fn run(options: &DoorOptions, addr: SocketAddr, api: Api) -> std::io::Result
 
 /// Like [`run`], but reports why the gateway cannot start and retries: another program may have the address, and the
 /// certificate may be still to come.
-pub fn run_forever(options: &DoorOptions, settings: &Settings, addr: SocketAddr, api: Api) -> std::io::Result<()> {
+pub fn run_forever(options: &GatewayOptions, settings: &Settings, addr: SocketAddr, api: Api) -> std::io::Result<()> {
     runtime()?.block_on(async {
         // Services that run in the gateway even while it cannot serve HTTP start here.
         let mut services = JoinSet::new();
@@ -132,14 +132,14 @@ fn build_runtime(mut builder: Builder) -> std::io::Result<Runtime> {
 
 /// Checks that a restart would not take a running gateway down: fails if `addr` is in use and the certificate cannot be
 /// loaded. A gateway that is already down does not block the restart of its process.
-pub fn check(options: &DoorOptions, addr: SocketAddr) -> std::io::Result<()> {
+pub fn check(options: &GatewayOptions, addr: SocketAddr) -> std::io::Result<()> {
     if !TcpListener::bind(addr).is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
         return Ok(());
     }
     options.certificate().map_or(Ok(()), |files| files.load().map(drop))
 }
 
-impl DoorOptions {
+impl GatewayOptions {
     /// The folder that paths in the topology are relative to.
     fn base(&self) -> &Path {
         self.file.parent().unwrap_or(Path::new(""))
@@ -162,7 +162,7 @@ struct Opened {
     current: CurrentGateway,
 }
 
-fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<Opened, (std::io::Error, Alarm)> {
+fn open(options: &GatewayOptions, settings: &Settings, addr: SocketAddr) -> Result<Opened, (std::io::Error, Alarm)> {
     let inherited = Handover::get().take();
     // Load the certificate before binding, so that early clients are refused instead of left waiting.
     let web = &options.topology.web;
@@ -184,7 +184,7 @@ fn open(options: &DoorOptions, settings: &Settings, addr: SocketAddr) -> Result<
     Ok(Opened { listener, certificate, backend: None, network: None, current: CurrentGateway::default() })
 }
 
-async fn serve(options: &DoorOptions, settings: &Settings, opened: Opened, api: Api) -> std::io::Result<()> {
+async fn serve(options: &GatewayOptions, settings: &Settings, opened: Opened, api: Api) -> std::io::Result<()> {
     let Opened { listener, certificate, backend, network, current } = opened;
     // `floating` sends from this port. Allowing that only after the bind keeps a second gateway from sharing it.
     SockRef::from(&listener).set_reuse_port(settings.floating_address.is_some())?;
@@ -331,7 +331,7 @@ where
 
 /// Retries until the cluster is reachable, because it may start after its gateways.
 async fn connect(
-    options: &DoorOptions,
+    options: &GatewayOptions,
     backend: Option<MemoryBackend>,
     endpoint: Option<ClientEndpoint>,
 ) -> (Client, Vec<ServerAddr>) {
@@ -353,7 +353,7 @@ async fn connect(
 }
 
 async fn try_connect(
-    options: &DoorOptions,
+    options: &GatewayOptions,
     backend: Option<MemoryBackend>,
     endpoint: Option<ClientEndpoint>,
 ) -> Result<(Client, Vec<ServerAddr>), ClientError> {
@@ -372,7 +372,7 @@ async fn try_connect(
 }
 
 /// Passes new public keys to the client. At a cluster's first start, a gateway may come up before every process has a key.
-async fn watch_keys(client: Client, options: DoorOptions, mut servers: Vec<ServerAddr>) {
+async fn watch_keys(client: Client, options: GatewayOptions, mut servers: Vec<ServerAddr>) {
     let all = options.topology.processes().count();
     let certs = options.base().join(&options.topology.certs);
     let mut sources = None::<(Layers, Keyring)>;

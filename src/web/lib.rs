@@ -53,7 +53,7 @@ mod worker;
 
 pub use entities::attachment::original_url;
 pub use gateway::embedded::EmbeddedGateway;
-pub use gateway::{Api, DoorOptions, check, page_routes, run, run_forever};
+pub use gateway::{Api, GatewayOptions, check, page_routes, run, run_forever};
 pub use hosting::acme::{AttemptError, Issuance};
 pub use hosting::alerts::{ChannelTest, Channels};
 pub use hosting::dns::delegation;

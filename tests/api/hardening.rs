@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use gaggle_base::convert;
 use gaggle_base::id::{Origin, Seq, VersionVector};
-use gaggle_base::limits::PERSON_FEEDS_MAX;
+use gaggle_base::limits::ACCOUNT_FEEDS_MAX;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use ureq::Agent;
@@ -344,7 +344,7 @@ async fn websockets_without_a_stream_are_counted_too() {
     let cluster = Site::start();
     let gateway = &cluster.gateways()[0];
     let mut sockets: Vec<_> = (0..200).map_while(|_| open_socket(gateway, "").unwrap()).collect();
-    assert_eq!(sockets.len(), PERSON_FEEDS_MAX);
+    assert_eq!(sockets.len(), ACCOUNT_FEEDS_MAX);
     sockets.pop();
     let deadline = Instant::now() + PATIENCE;
     while open_socket(gateway, "").unwrap().is_none() {

@@ -19,7 +19,7 @@ use gaggle_testkit::memory::{Clock, Engine};
 use gaggle_testkit::processes::cli::{self, Ended};
 use gaggle_testkit::processes::site::NAME;
 use gaggle_testkit::processes::{App, Cluster, Ups};
-use gaggle_web::{DoorOptions, EmbeddedGateway};
+use gaggle_web::{EmbeddedGateway, GatewayOptions};
 
 /// Anyone may sign up and read, and write without a quota.
 pub(crate) const OPEN: &str = "[people]\nmegabytes_per_day = 1_000_000\nregistration = 'open'\npublic = true\n";
@@ -135,7 +135,7 @@ impl Site {
 
 fn run_host(engine: Engine, file: PathBuf, settings: Settings, stop: &CancellationToken) {
     Box::leak(Box::<LocalStatus>::default()).attach_thread();
-    let options = DoorOptions { topology: engine.options.topology.clone(), file, id: engine.options.id };
+    let options = GatewayOptions { topology: engine.options.topology.clone(), file, id: engine.options.id };
     let addr = options.topology.process(options.id).unwrap().http.unwrap();
     let gateway = EmbeddedGateway::new(addr);
     let runtime = EmbeddedGateway::runtime().unwrap();

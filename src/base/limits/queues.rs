@@ -32,20 +32,20 @@ pub const CLIENT_REQUESTS_MAX: usize = 1_024;
 ///
 /// For all limits per user, the devices of an account count together, and so do the unregistered keys from one address.
 /// Each key for which a gateway acts counts separately.
-pub const PERSON_REQUESTS_MAX: usize = CLIENT_REQUESTS_MAX;
+pub const ACCOUNT_REQUESTS_MAX: usize = CLIENT_REQUESTS_MAX;
 /// Reads of one user that wait for a response. One more is rejected with `Busy`.
-pub const PERSON_READS_MAX: usize = 256;
+pub const ACCOUNT_READS_MAX: usize = 256;
 /// Searches and other long reads of one user that wait for a response. One more is rejected with `Busy`.
-pub const PERSON_LONG_READS_MAX: usize = 8;
+pub const ACCOUNT_LONG_READS_MAX: usize = 8;
 /// Reads of one user in the queue for short reads. Further ones wait in the queue for long reads.
-pub const PERSON_SHORT_READS_MAX: usize = 16;
+pub const ACCOUNT_SHORT_READS_MAX: usize = 16;
 /// Subscriptions to streams on one client connection. One more is rejected with `Busy`.
 pub const CLIENT_FEEDS_MAX: usize = 16;
 /// Streams of a gateway, whose users all share one connection, and also its WebSockets. Anonymous clients get none once
 /// half are in use.
-pub const DOOR_FEEDS_MAX: usize = 4_096;
+pub const GATEWAY_FEEDS_MAX: usize = 4_096;
 /// Streams of one user, across all connections. One more is rejected with `Busy`.
-pub const PERSON_FEEDS_MAX: usize = 64;
+pub const ACCOUNT_FEEDS_MAX: usize = 64;
 /// Streams of a primary. One more is rejected with `Busy`.
 pub const FEEDS_MAX: usize = 8_192;
 /// Once a primary has this many streams, only registered accounts get more, because keys cost nothing to generate.
@@ -56,7 +56,7 @@ pub const CLIENT_FRAMES_WAITING_MAX: usize = 4_096;
 /// most loses a connection.
 pub const ANSWERS_WAITING_BYTES_MAX: usize = 64 << 20;
 /// Unacknowledged bytes in flight to a user. This allows 2.5 MB/s at a round trip of 100 ms.
-pub const PERSON_BYTES_SENT_MAX: u64 = 256 << 10;
+pub const ACCOUNT_BYTES_SENT_MAX: u64 = 256 << 10;
 /// Frames queued for one peer. If one more is due, the connection is closed and reopened.
 pub const PEER_FRAMES_WAITING_MAX: usize = 1_024;
 

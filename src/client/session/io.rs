@@ -72,7 +72,7 @@ impl From<RequestBody> for Ask {
 pub(crate) enum Login {
     /// They do not. The session chooses no server, and can request only assignments, status, health and drains.
     Anonymous,
-    Person,
+    User,
 }
 
 #[derive(Debug, Clone)]

@@ -114,7 +114,7 @@ impl Rig {
             token: SessionToken::default(),
             standby: Standby::None,
             standby_after: Duration::ZERO,
-            login: Login::Person,
+            login: Login::User,
         };
         change(&mut config);
         Self { session: Session::new(config), ms: 0 }

@@ -88,7 +88,7 @@ pub(super) fn place(
     payload: &Payload,
 ) -> Option<Hlc> {
     let effect_at = terms.effect_at?;
-    if cx.rules.source != Source::Door || !may_be_placed(payload) {
+    if cx.rules.source != Source::Gateway || !may_be_placed(payload) {
         return None;
     }
     // While timestamps are far ahead of the clock, the time of arrival would precede much that has happened before it.

@@ -197,7 +197,7 @@ impl World {
     ) -> Result<EntryId, Refusal> {
         self.requests += 1;
         let id = id.unwrap_or_else(|| format!("r{}", self.requests).parse().unwrap());
-        let rules = AdmissionRules { source: Source::Door, ..AdmissionRules::default() };
+        let rules = AdmissionRules { source: Source::Gateway, ..AdmissionRules::default() };
         let request = OperationRequest::from_parts(key, id, op, rules);
         let WriteOutcome::Request(result) = self.write(host, Write::Operation(request)) else { panic!("no result") };
         result.map(|accepted| accepted.entry)

@@ -84,7 +84,7 @@ pub enum CommitError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rank {
     /// An ordinary client.
-    Person,
+    User,
     /// The key belongs to a process of the cluster, so the client has access to one of the cluster's machines.
     Operator,
 }

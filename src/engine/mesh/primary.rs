@@ -49,10 +49,10 @@ use crate::mesh::replication::replica_progress::{Availability, ReplicaProgress};
 use crate::mesh::replication::replication_receiver::ReplicationReceiver;
 use crate::mesh::replication::retention::Agreement;
 use crate::mesh::replication::stability::Stability;
+use crate::mesh::requests::account_quota::AccountQuota;
+use crate::mesh::requests::account_reads::AccountReads;
 use crate::mesh::requests::feeds::Feeds;
 use crate::mesh::requests::pending_acks::PendingAcks;
-use crate::mesh::requests::person_budget::PersonBudget;
-use crate::mesh::requests::person_reads::PersonReads;
 use crate::mesh::requests::waiting_requests::{ClientRequest, WaitingRequests};
 use crate::mesh::share::Share;
 use crate::replica::meta::StoreState;
@@ -123,13 +123,13 @@ pub(crate) struct Primary {
     copy_deadlines: VecDeque<CopyDeadline>,
 
     // The clients' requests, in the order of their stages.
-    budget: PersonBudget,
+    budget: AccountQuota,
     waiting: WaitingRequests,
     /// Whether new writes wait for the next primary, because this process stops.
     is_holding_writes: bool,
     /// What the host held when this epoch began. Reads wait until all of it is visible, and then it is cleared.
     inherited: VersionVector,
-    reads: PersonReads,
+    reads: AccountReads,
     at_store: BTreeMap<WriteId, AtStore>,
     /// The number of writes in `at_store` for each user.
     writers: Counts<Share>,
@@ -155,11 +155,11 @@ impl Primary {
             repairs: Repairs::new(now.mono, epoch, settings.host, &settings.hosts),
             forks: ForkChecks::new(epoch),
             copy_deadlines: VecDeque::new(),
-            budget: PersonBudget::new(settings.bytes_per_day),
+            budget: AccountQuota::new(settings.bytes_per_day),
             waiting: WaitingRequests::default(),
             is_holding_writes: false,
             inherited: held.clone(),
-            reads: PersonReads::default(),
+            reads: AccountReads::default(),
             at_store: BTreeMap::new(),
             writers: Counts::default(),
             pending: PendingAcks::default(),

@@ -8,7 +8,7 @@ use gaggle_base::id::UserId;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Share {
     /// An account, with all its devices.
-    Person(UserId),
+    Account(UserId),
     /// The operators' key, or a key that an operator acts for. Gateways apply their own limits per user.
     Key(UserId),
     /// All keys without an account that connect from one address.

@@ -193,7 +193,7 @@ fn gateway_terms(write: &Write) -> Option<ActTerms> {
     else {
         return None;
     };
-    terms.filter(|_| rules.source == Source::Door)
+    terms.filter(|_| rules.source == Source::Gateway)
 }
 
 /// Performs the writes of one commit.

@@ -47,9 +47,9 @@ impl AdmissionRules {
 pub enum Source {
     /// A client that proved its own key.
     #[default]
-    Person,
+    User,
     /// A gateway, which has checked the user's credentials.
-    Door,
+    Gateway,
     /// An operator who imports what was written in another cluster, perhaps long ago.
     Import,
 }

@@ -99,7 +99,7 @@ struct Client {
 
 impl Client {
     fn share(&self) -> Share {
-        self.person.map_or(Share::Address(self.addr), |(person, _)| Share::Person(person))
+        self.person.map_or(Share::Address(self.addr), |(person, _)| Share::Account(person))
     }
 }
 
@@ -421,7 +421,7 @@ impl Driver {
     /// If unsent responses exceed their total limit, closes the largest connection of the user or address with the
     /// largest backlog. Gateways are exempt, because they serve many users.
     fn limit_backlogs(&mut self) {
-        let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::Person);
+        let people = || self.clients.iter().filter(|(_, client)| client.rank == Rank::User);
         if people().map(|(_, client)| client.frames.waiting()).sum::<usize>() <= limits::ANSWERS_WAITING_BYTES_MAX {
             return;
         }

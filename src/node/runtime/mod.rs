@@ -55,7 +55,7 @@ pub use place::{HostPlace, check_no_host_is_renamed, hosts_here};
 pub use process::run_node_with;
 pub use process::{NodeOptions, Occupied, RunError, check_data, check_node, occupied, run_node, tell_removed};
 pub use repair::crash::{exit_on_crash, exit_on_crash_below};
-pub use restart::{LocalNode, OPEN_DOOR};
+pub use restart::{LocalNode, RUNNING_GATEWAY};
 pub use settings::{count_expiring, store_bytes};
 pub use system::file_times::FileTimes;
 

@@ -72,7 +72,7 @@ impl Multiplexer {
 
     /// Writes frames until the client stops the stream, or does not take a frame in time. Reports each to the driver.
     pub(super) async fn run<E>(&self, mut send: SendStream, driver: &mpsc::Sender<E>, written: fn(Vec<FeedId>) -> E) {
-        let (sender, mut queue) = mpsc::channel(limits::DOOR_FEEDS_MAX * limits::STREAM_FRAMES_UNWRITTEN_MAX);
+        let (sender, mut queue) = mpsc::channel(limits::GATEWAY_FEEDS_MAX * limits::STREAM_FRAMES_UNWRITTEN_MAX);
         if self.0.set(sender).is_err() {
             return;
         }

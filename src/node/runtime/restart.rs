@@ -112,7 +112,7 @@ pub(super) enum RestartError {
 type Applied = watch::Sender<Option<Layers>>;
 
 /// The environment variable that passes the running process's gateway address to `--check`.
-pub const OPEN_DOOR: &str = "GAGGLE_OPEN_DOOR";
+pub const RUNNING_GATEWAY: &str = "GAGGLE_OPEN_DOOR";
 
 /// The task that decides when this process restarts.
 #[derive(Debug)]
@@ -400,7 +400,7 @@ fn overlap(one: SocketAddr, other: SocketAddr) -> bool {
 pub(super) async fn try_program(program: &Path, gateway: Option<SocketAddr>) -> Result<(), RestartError> {
     let cannot = |reason| Err(RestartError::ProgramFails { program: program.to_owned(), reason });
     let mut command = tokio::process::Command::from(own_command(program));
-    command.envs(gateway.map(|gateway| (OPEN_DOOR, gateway.to_string())));
+    command.envs(gateway.map(|gateway| (RUNNING_GATEWAY, gateway.to_string())));
     let trial = command.arg("--check").stdin(Stdio::null()).kill_on_drop(true).output();
     match tokio::time::timeout(PROGRAM_WAIT, trial).await {
         Ok(Ok(output)) if output.status.success() => Ok(()),

@@ -9,7 +9,7 @@ use axum::response::Response;
 use futures_util::future::{BoxFuture, FutureExt as _, LocalBoxFuture};
 use tokio::runtime::{Builder, Runtime};
 
-use super::{Api, CurrentGateway, DoorOptions, Opened, build_runtime, respond, serve};
+use super::{Api, CurrentGateway, GatewayOptions, Opened, build_runtime, respond, serve};
 use crate::outbound::SimulatedNetwork;
 use crate::server::connections::connection::Connection;
 use crate::server::connections::listener::{Port, bind};
@@ -49,7 +49,7 @@ impl EmbeddedGateway {
     /// Serves until it is dropped.
     pub fn run(
         self,
-        options: DoorOptions,
+        options: GatewayOptions,
         settings: Settings,
         backend: MemoryBackend,
         api: Api,

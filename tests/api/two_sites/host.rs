@@ -20,7 +20,7 @@ use gaggle_base::topology;
 use gaggle_client::{ClientOptions, LocalStatus};
 use gaggle_net::{ClientEndpoint, NodeEndpoint, severable};
 use gaggle_testkit::memory::{Clock, Engine};
-use gaggle_web::{DoorOptions, EmbeddedGateway, SimulatedNetwork};
+use gaggle_web::{EmbeddedGateway, GatewayOptions, SimulatedNetwork};
 
 pub(super) const DOMAINS: [&str; 2] = ["a.example", "b.example"];
 const ANY_PORT: (Ipv4Addr, u16) = (Ipv4Addr::LOCALHOST, 0);
@@ -35,7 +35,7 @@ pub(super) struct Host {
     /// Reserves the address that the topology has for its gateway. Requests go straight to the router.
     http: TcpListener,
     /// What its gateway starts with.
-    setup: Option<(DoorOptions, ClientOptions)>,
+    setup: Option<(GatewayOptions, ClientOptions)>,
     status: &'static LocalStatus,
     start: Instant,
     tasks: LocalSet,
@@ -89,7 +89,7 @@ impl Host {
     fn start_engine(&mut self, engine: Engine, file: PathBuf, date: Wall) {
         let mut client = ClientOptions::from_topology(&file).unwrap().identity(engine.identity.clone());
         client.backend = Some(engine.backend.clone());
-        let options = DoorOptions { topology: engine.options.topology.clone(), file, id: engine.options.id };
+        let options = GatewayOptions { topology: engine.options.topology.clone(), file, id: engine.options.id };
         self.setup = Some((options, client));
         let socket = severable(Arc::clone(&self.socket), self.cut.subscribe());
         self.spawn(async move {

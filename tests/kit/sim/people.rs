@@ -324,7 +324,7 @@ impl World {
         self.send_on_conn(conn, |client| Input::ClientOpened {
             client,
             key,
-            rank: Rank::Person,
+            rank: Rank::User,
             addr: Ipv4Addr::LOCALHOST.into(),
         });
     }

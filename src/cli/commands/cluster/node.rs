@@ -19,11 +19,11 @@ use crate::runner::CliCommand;
 use gaggle_base::id::ProcessId;
 use gaggle_client::Handover;
 use gaggle_node::runtime::{
-    NodeOptions, OPEN_DOOR, RunError, check_data, check_node, exit_on_crash, exit_on_crash_below, run_node_with,
+    NodeOptions, RUNNING_GATEWAY, RunError, check_data, check_node, exit_on_crash, exit_on_crash_below, run_node_with,
     tell_removed,
 };
 use gaggle_ops::hosts::agent;
-use gaggle_web::{self as web, DoorOptions};
+use gaggle_web::{self as web, GatewayOptions};
 
 /// Open files that a process may need.
 const FILES: u64 = 65_536;
@@ -69,7 +69,7 @@ impl CliCommand for Node {
                 return output.print(json!({"rows": rows}), &format!("all {rows} rows are intact"));
             }
             check_node(&options).map_err(failure)?;
-            let open = std::env::var(OPEN_DOOR).ok().and_then(|addr| addr.parse().ok());
+            let open = std::env::var(RUNNING_GATEWAY).ok().and_then(|addr| addr.parse().ok());
             let Some(((gateway, _), open)) = gateway_of(&file, self.id).zip(open) else { return Ok(()) };
             return web::check(&gateway, open).map_err(|error| Failure::failed(error.to_string()));
         }
@@ -135,9 +135,9 @@ impl MakeWriter<'_> for Journal {
 }
 
 /// The options and the address of a process's gateway, if the topology gives it one.
-fn gateway_of(file: &TopologyFile, id: ProcessId) -> Option<(DoorOptions, SocketAddr)> {
+fn gateway_of(file: &TopologyFile, id: ProcessId) -> Option<(GatewayOptions, SocketAddr)> {
     let addr = file.topology.process(id)?.http?;
-    Some((DoorOptions { topology: file.topology.clone(), file: file.path.clone(), id }, addr))
+    Some((GatewayOptions { topology: file.topology.clone(), file: file.path.clone(), id }, addr))
 }
 
 /// Runs the gateway in its own thread, so that it never delays the process's.
@@ -185,7 +185,7 @@ mod tests {
         );
         fs::write(&path, text).unwrap();
         let file = TopologyFile::read(&path).unwrap();
-        let options = DoorOptions { topology: file.topology.clone(), file: path, id: "A1".parse().unwrap() };
+        let options = GatewayOptions { topology: file.topology.clone(), file: path, id: "A1".parse().unwrap() };
         let refused = web::run(&options, addr, Default::default).unwrap_err().to_string();
         assert!(refused.contains("c.pem") && refused.contains("c.key"), "{refused}");
         start_gateway(&file, options.id, Default::default).unwrap();

@@ -100,7 +100,7 @@ impl OfPost {
 
 /// The arguments of a switch about a person.
 #[derive(Debug, Args)]
-struct OfPerson {
+struct OfAccount {
     /// A user name or a name@domain
     name: String,
     #[command(flatten)]
@@ -109,7 +109,7 @@ struct OfPerson {
     request: RequestOptions,
 }
 
-impl OfPerson {
+impl OfAccount {
     async fn set(self, session: &Session, setting: Collection, done: &str) -> Result<(), Failure> {
         let (value, words) = self.undo.value(setting, done);
         let op = Operation::set_account(setting, self.name, value);
@@ -207,7 +207,7 @@ impl UserCommand for Pin {
 #[command(after_help = "Examples:\n  gaggle mute bob\n  gaggle mute bob --undo")]
 pub(crate) struct Mute {
     #[command(flatten)]
-    arguments: OfPerson,
+    arguments: OfAccount,
 }
 
 impl Reversible for Mute {
@@ -225,7 +225,7 @@ impl UserCommand for Mute {
 #[command(after_help = "Examples:\n  gaggle block bob\n  gaggle block bob --undo")]
 pub(crate) struct Block {
     #[command(flatten)]
-    arguments: OfPerson,
+    arguments: OfAccount,
 }
 
 impl Reversible for Block {
@@ -265,13 +265,13 @@ impl CliCommand for Suspend {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.name {
             Some(name) if self.lock => lock(session, &name, self.request).await,
-            Some(name) => suspend(session, OfPerson { name, undo: self.undo, request: self.request }).await,
+            Some(name) => suspend(session, OfAccount { name, undo: self.undo, request: self.request }).await,
             None => list_suspended(session).await,
         })
     }
 }
 
-async fn suspend(session: &Session, OfPerson { name, undo, request }: OfPerson) -> Result<(), Failure> {
+async fn suspend(session: &Session, OfAccount { name, undo, request }: OfAccount) -> Result<(), Failure> {
     let id = request.id(session.client());
     let (value, words) = undo.value(Collection::Suspend, "suspended");
     let name = session.local_name(&name).await;

@@ -62,7 +62,7 @@ impl World {
             token: SessionToken::default(),
             standby,
             standby_after: Duration::from_millis(seed % 5 * 100),
-            login: Login::Person,
+            login: Login::User,
         });
         Self {
             session,

@@ -82,23 +82,23 @@ impl CommandRequest {
         {
             return Err(not_allowed());
         }
-        if matches!(*self.command.0, Action::CheckpointInbox(_)) && self.rules.source != Source::Door {
+        if matches!(*self.command.0, Action::CheckpointInbox(_)) && self.rules.source != Source::Gateway {
             return Err(not_allowed());
         }
         if let Action::Moderate(events, ops) = &*self.command.0
-            && (user, self.rules.source) == (operator_id(), Source::Door)
+            && (user, self.rules.source) == (operator_id(), Source::Gateway)
         {
             let mut staff = events.iter().filter_map(|event| event.by);
             staff.try_for_each(|by| staff::authorize_delegated(View::new(rows, held), by, ops))?;
         }
         // A gateway limits sign-ups per address.
-        if user == operator_id() || (self.command.0.is_sign_up() && self.rules.source == Source::Door) {
+        if user == operator_id() || (self.command.0.is_sign_up() && self.rules.source == Source::Gateway) {
             return Ok(user);
         }
         names::registration(rows, user).ok_or_else(devices::not_registered)?;
         let Action::Moderate(_, ops) = &*self.command.0 else { return Ok(user) };
         // A gateway words the events. Staff must not write their own audit log.
-        if self.rules.source != Source::Door {
+        if self.rules.source != Source::Gateway {
             return Err(Refusal::new(ErrorCode::NotOperator, "moderate through the web UI or the HTTP API"));
         }
         staff::authorize(View::new(rows, held), user, ops).map(|()| operator_id())
@@ -126,7 +126,7 @@ impl CommandRequest {
     }
 
     pub(crate) fn of_operators(&self, id: RequestId, op: Operation) -> OperationRequest {
-        let rules = AdmissionRules { source: Source::Person, ..self.rules.clone() };
+        let rules = AdmissionRules { source: Source::User, ..self.rules.clone() };
         OperationRequest { readers: Readers::People, ..OperationRequest::from_parts(operator_key(), id, op, rules) }
     }
 }

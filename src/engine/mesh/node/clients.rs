@@ -211,7 +211,7 @@ impl Node {
 
     /// A gateway that acts for a user has that user's rank.
     fn rank_of(&self, client: ClientId, request: &Request) -> Rank {
-        if self.sessions.is_operator(client) && request.key.is_none() { Rank::Operator } else { Rank::Person }
+        if self.sessions.is_operator(client) && request.key.is_none() { Rank::Operator } else { Rank::User }
     }
 
     fn drain_process(&self, client: ClientId, process: ProcessId, out: &mut Outputs) -> Result<Response, Refusal> {

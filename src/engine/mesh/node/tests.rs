@@ -200,7 +200,7 @@ fn the_clock_does_not_follow_what_clients_send() {
     let opened = Input::ClientOpened {
         client,
         key: Some(PublicKey([1; 32])),
-        rank: Rank::Person,
+        rank: Rank::User,
         addr: Ipv4Addr::LOCALHOST.into(),
     };
     let feed = Input::StreamOpened {
@@ -232,7 +232,7 @@ fn primary_with_client() -> (Node, u64, ClientId) {
     node.serving.on_incarnation_settled();
     node.handle_input(at(begin), Input::EpochTaken(Ok(store_state(1, Some(origin)))), &mut Vec::new());
     let key = Some(PublicKey([1; 32]));
-    let rank = Rank::Person;
+    let rank = Rank::User;
     let opened = Input::ClientOpened { client, key, rank, addr: Ipv4Addr::LOCALHOST.into() };
     node.handle_input(at(begin), opened, &mut Vec::new());
     (node, begin, client)

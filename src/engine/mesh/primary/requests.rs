@@ -140,7 +140,7 @@ impl Primary {
         let ClientRequest { client, key, share, is_cut_off, request, terms } = request;
         let Request { number, key: named, body, .. } = request;
         let is_full = self.at_store.len() + self.pending.len() >= limits::WRITES_WAITING_MAX;
-        if is_full || (self.writers.of(&share) >= limits::PERSON_REQUESTS_MAX && !body.is_import()) {
+        if is_full || (self.writers.of(&share) >= limits::ACCOUNT_REQUESTS_MAX && !body.is_import()) {
             let refusal =
                 Refusal::new(ErrorCode::Busy, "too many writes are waiting at this host: try again in a moment");
             return self.refuse(client, number, refusal, out);
@@ -149,7 +149,7 @@ impl Primary {
         let rules = if body.is_import() {
             AdmissionRules::of_import()
         } else {
-            let source = if named.is_some() { Source::Door } else { Source::Person };
+            let source = if named.is_some() { Source::Gateway } else { Source::User };
             AdmissionRules { source, is_cut_off, in_debt: self.budget.in_debt(), ..self.settings.admission.clone() }
         };
         let level = requested_level(&body).unwrap_or(self.settings.level);

@@ -45,7 +45,7 @@ pub(super) fn settings(others: &[HostId]) -> PrimarySettings {
 
 /// Each client belongs to a different user.
 fn share_of(client: u64) -> Share {
-    Share::Person(UserId(u128::from(client).to_le_bytes()))
+    Share::Account(UserId(u128::from(client).to_le_bytes()))
 }
 
 fn ask(client: u64, number: u64, seen: u64, body: RequestBody) -> ClientRequest {
@@ -199,13 +199,13 @@ fn the_number_of_requests_waiting_for_tokens_is_limited() {
 fn a_users_read_limits_survive_reconnections() {
     let mut primary = alone();
     let mut out = Outputs::new();
-    for client in 0..=limits::PERSON_READS_MAX as u64 {
+    for client in 0..=limits::ACCOUNT_READS_MAX as u64 {
         let request = ClientRequest { share: share_of(0), ..ask(client, 1, 0, RequestBody::Query(Query::Totals)) };
         primary.handle_request(at(1), request, &mut out);
         primary.on_client_closed(ClientId(client));
     }
     let short = out.iter().filter(|output| matches!(output, Output::Evaluate { length: Length::Short, .. }));
-    assert_eq!((short.count(), busy(&out).len()), (limits::PERSON_SHORT_READS_MAX, 1));
+    assert_eq!((short.count(), busy(&out).len()), (limits::ACCOUNT_SHORT_READS_MAX, 1));
 }
 
 /// The client chooses request numbers, and a probe returns at once, so it could release a slow read's slot.
@@ -240,7 +240,7 @@ fn a_revocation_uses_no_quota() {
 /// The quota does not limit retries, although they may be slow.
 #[test]
 fn one_user_cannot_fill_the_write_queues() {
-    let max = limits::PERSON_REQUESTS_MAX as u64;
+    let max = limits::ACCOUNT_REQUESTS_MAX as u64;
     let post = || Operation::post("hello".parse().unwrap());
     for seen in [3, 4] {
         let mut primary = alone();
@@ -271,7 +271,7 @@ fn one_user_cannot_fill_the_write_queues() {
 fn imports_are_exempt_from_the_limit_per_user() {
     let mut primary = alone();
     let mut out = Outputs::new();
-    for client in 0..=limits::PERSON_REQUESTS_MAX as u64 {
+    for client in 0..=limits::ACCOUNT_REQUESTS_MAX as u64 {
         let body = RequestBody::Replay { id: "r1".parse().unwrap(), op: Operation::post("hello".parse().unwrap()) };
         primary.handle_request(at(1), ClientRequest { share: share_of(0), ..ask(client, 1, 3, body) }, &mut out);
     }
@@ -396,7 +396,7 @@ fn a_new_incarnation_is_begun_before_any_write_even_if_the_disk_is_full_at_first
 #[test]
 fn a_repeated_write_is_not_charged_again() {
     let mut primary = alone();
-    primary.budget = PersonBudget::new(1_000);
+    primary.budget = AccountQuota::new(1_000);
     let mut store = |client, entry| {
         let written = write(&mut primary, client, Operation::post("hello".parse().unwrap()));
         let [Output::Persist { id, .. }] = written[..] else { return false };

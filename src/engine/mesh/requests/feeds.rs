@@ -186,7 +186,7 @@ impl Feeds {
 
     /// Whether an account may open another stream. The limit per connection applies where streams are accepted.
     pub(crate) fn has_room(&self, share: Share) -> bool {
-        self.counts.total() < limits::FEEDS_MAX && self.counts.of(&share) < limits::PERSON_FEEDS_MAX
+        self.counts.total() < limits::FEEDS_MAX && self.counts.of(&share) < limits::ACCOUNT_FEEDS_MAX
     }
 
     /// Whether an anonymous client may open another stream.
@@ -200,7 +200,7 @@ impl Feeds {
         seen.merge(&since);
 
         let readers = if self.has_room_for_anonymous() { self.readers } else { Readers::People };
-        let account = if let Share::Person(person) = share { Some(person) } else { None };
+        let account = if let Share::Account(person) = share { Some(person) } else { None };
         let subscription = StreamSubscription { feed, user, account, kind, readers, is_for_app: key.is_some() };
         self.feeds.insert(feed, Feed { client, share, subscription, unwritten: 0 });
         self.counts.add(share);

@@ -117,7 +117,7 @@ impl Sessions {
         *requested_at = now;
 
         let key = named.unwrap_or_else(|| match rank {
-            Rank::Person => *own,
+            Rank::User => *own,
             Rank::Operator => operator_key(),
         });
         Ok((key, share.unwrap_or_else(|| Share::Key(UserId::of(&key)))))

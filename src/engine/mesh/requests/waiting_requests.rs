@@ -35,7 +35,7 @@ pub(crate) struct WaitingRequests {
 
 impl WaitingRequests {
     pub(crate) fn has_room(&self, share: Share) -> bool {
-        self.queue.len() < limits::TOKEN_WAITS_MAX && self.shares.of(&share) < limits::PERSON_REQUESTS_MAX
+        self.queue.len() < limits::TOKEN_WAITS_MAX && self.shares.of(&share) < limits::ACCOUNT_REQUESTS_MAX
     }
 
     /// Whether this client has a waiting request, which its next one must not overtake.
@@ -135,7 +135,7 @@ mod tests {
     fn a_requeued_request_does_not_delay_the_expiry_of_others() {
         let request = |client| {
             let request = Request { number: 0, token: SessionToken::default(), key: None, body: RequestBody::Status };
-            let share = Share::Person(UserId::NOBODY);
+            let share = Share::Account(UserId::NOBODY);
             ClientRequest {
                 client: ClientId(client),
                 key: PublicKey([0; 32]),

@@ -264,7 +264,7 @@ impl Host {
     /// Sends a command as a gateway does.
     pub(crate) fn perform(&mut self, key: PublicKey, action: Action) -> Result<Performed, Refusal> {
         let id = self.fresh_id().parse().unwrap();
-        let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
+        let rules = AdmissionRules { source: Source::Gateway, ..self.rules.clone() };
         let outcome = self.write(Write::Command(CommandRequest {
             site: Default::default(),
             terms: None,
@@ -292,7 +292,7 @@ impl Host {
     pub(crate) fn store_parts(&mut self, from: Remote<'_>, parts: Vec<BodyPart>) {
         for (key, bytes) in parts {
             let op = Operation::set(Collection::RemotePart, RecordKey::Id(key), Value::of(&bytes));
-            let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
+            let rules = AdmissionRules { source: Source::Gateway, ..self.rules.clone() };
             let request = OperationRequest::from_parts(from.key(), self.fresh_id().parse().unwrap(), op, rules);
             assert!(matches!(self.write(Write::Operation(request)), WriteOutcome::Request(Ok(_))));
         }

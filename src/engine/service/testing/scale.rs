@@ -147,7 +147,7 @@ impl Site {
 
     pub(crate) fn at(host: &str, version: u16) -> Self {
         let mut site = Self { host: Host::new(host, 1_000_000), changes: Vec::new() };
-        site.host.rules.source = Source::Door;
+        site.host.rules.source = Source::Gateway;
         site.host.write(Write::RaiseVersion(version));
         site.settle();
         site

@@ -40,7 +40,7 @@ impl Host {
     /// Sends a decision of staff, or else of operators. Returns whether it is stored.
     pub(crate) fn moderate_as(&mut self, by: Option<u8>, id: RequestId, ops: Vec<Operation>) -> bool {
         let key = by.map_or(operator_key(), key);
-        let rules = AdmissionRules { source: Source::Door, ..self.rules.clone() };
+        let rules = AdmissionRules { source: Source::Gateway, ..self.rules.clone() };
         let request = CommandRequest {
             site: Default::default(),
             terms: Some(ActTerms::default()),

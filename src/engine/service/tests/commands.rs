@@ -31,7 +31,7 @@ const CAT: u8 = 3;
 fn empty(name: &str, wall: u64) -> Host {
     let mut host = Host::new(name, wall);
     host.write(Write::RaiseVersion(9));
-    host.rules.source = Source::Door;
+    host.rules.source = Source::Gateway;
     host
 }
 
@@ -168,7 +168,7 @@ fn the_primary_checks_roles_and_logs_only_what_happens() {
     ] {
         assert_eq!(perform(&mut host, key(who), "e", action).unwrap_err().code, code);
     }
-    host.rules.source = Source::Person;
+    host.rules.source = Source::User;
     assert_eq!(perform(&mut host, key(ANN), "f", suspend("bob")).unwrap_err().code, ErrorCode::NotOperator);
     assert_eq!(host.rows, before);
 }
@@ -199,7 +199,7 @@ fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operato
     perform(&mut host, operator_key(), "c", by(ANN, suspension)).unwrap();
     assert_eq!(code(&mut host, BOB, Collection::SignUp), ErrorCode::Suspended);
     // An operator's own program may name any account.
-    host.rules.source = Source::Person;
+    host.rules.source = Source::User;
     assert!(code(&mut host, CAT, Collection::SignUp).is_no_change());
 }
 

@@ -155,7 +155,7 @@ fn expire(site: &mut Site) -> usize {
 #[test]
 fn expiry_visits_what_it_keeps_once_in_a_round() {
     let mut site = site();
-    site.host.rules.source = crate::social::context::Source::Door;
+    site.host.rules.source = crate::social::context::Source::Gateway;
     let liked = site.host.store(FAY, "liked", |_| ());
     site.host.run(ANN, mark(Collection::Like, &liked));
     for number in 0..10 * limits::REMOTE_POSTS_SCANNED {

@@ -173,7 +173,7 @@ fn imported_posts_are_as_old_as_their_import() {
         ids.iter().for_each(|id| drop(host.try_ask(1, id, say(id)).unwrap()));
         host.try_ask(1, &made_at(START + 100 * DAY), like(&ids[9])).unwrap();
     }
-    host.rules.source = Source::Person;
+    host.rules.source = Source::User;
     host.post(1, "new");
     host.write(newest(10));
     assert_eq!(host.texts(1, Timeline::Home), [&ids[1..], &["new".to_owned()]].concat());

@@ -66,12 +66,12 @@ pub(crate) fn admit(cx: Context<'_>, Login { name, invite }: &Login) -> Result<R
         }
         if names::owner(cx.rows, &folded).is_some() {
             // Otherwise the name comes first: in the CLI, its owner sends the same request from another device.
-            if cx.rules.source == Source::Door || cx.hides_names() {
+            if cx.rules.source == Source::Gateway || cx.hides_names() {
                 invites::check_registration(cx, invite.as_ref())?;
             }
             let proof = match cx.rules.source {
-                Source::Door => "its password or a code from another device",
-                Source::Person | Source::Import => {
+                Source::Gateway => "its password or a code from another device",
+                Source::User | Source::Import => {
                     "--password, or with --code and what `gaggle device add` prints on your other machine"
                 }
             };

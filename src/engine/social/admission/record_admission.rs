@@ -21,7 +21,7 @@ use gaggle_protocol::model::text;
 /// Whether only registered accounts may write this.
 pub(crate) fn needs_account(request: &Record<String>, source: Source) -> bool {
     // An app has no account, a user sets the password before registering, and the parts of a remote profile come first.
-    let precedes_account = source != Source::Person && request.collection.has(Flag::PrecedesAccount);
+    let precedes_account = source != Source::User && request.collection.has(Flag::PrecedesAccount);
     !precedes_account && !request.collection.is_for_operators() && !request.presents_code()
 }
 
@@ -145,7 +145,7 @@ fn is_stored_anyway(cx: Context<'_>, record: &Record) -> bool {
     // "nothing to do" as success, as gateways and clients that clear a text do.
     let may_undo = record.value == Value::Off
         && cx.rules.is_cut_off
-        && (cx.rules.source == Source::Door || record.key == RecordKey::Own);
+        && (cx.rules.source == Source::Gateway || record.key == RecordKey::Own);
     // An imported line that left no trace would be new to the next import, and undo later lines.
     (record.collection.declaration().repeats)(cx, record).unwrap_or(cx.is_import() || may_undo)
 }

@@ -70,10 +70,10 @@ pub(crate) fn active_holder(rows: &dyn Rows, key: UserId) -> Result<UserId, Refu
 /// [`authenticate`] for a write, which a gateway may also send for an account in a background job.
 pub(crate) fn authenticate_writer(rows: &dyn Rows, key: &PublicKey, source: Source) -> Result<UserId, Refusal> {
     match job_account(key) {
-        Some(user) if source == Source::Door => moderation::check_job(rows, user).map(|()| user),
+        Some(user) if source == Source::Gateway => moderation::check_job(rows, user).map(|()| user),
         Some(_) => Err(not_registered()),
         // A suspended remote account may still take things back. The authorization of its commands checks that.
-        None if source == Source::Door && gaggle_protocol::model::remote::is_remote_key(key) => {
+        None if source == Source::Gateway && gaggle_protocol::model::remote::is_remote_key(key) => {
             moderation::check_not_deleted(rows, UserId::of(key)).map(|()| UserId::of(key))
         }
         None => authenticate(rows, UserId::of(key)),
@@ -173,7 +173,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
                 return reject(ErrorCode::OtherName, "this key has an account of its own: log in with a new key");
             }
             // Only its server acts for a remote account, whatever recovery code an admin creates.
-            if names::is_remote(cx.rows, user) || (code.starts_with(GRANT) && cx.rules.source != Source::Door) {
+            if names::is_remote(cx.rows, user) || (code.starts_with(GRANT) && cx.rules.source != Source::Gateway) {
                 return Err(wrong_code());
             }
             if request.collection == Collection::Password {
@@ -207,7 +207,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 /// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
 fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
     moderation::check_enabled(cx.rows, user)?;
-    if cx.rules.source == Source::Door && !code.starts_with(GRANT) {
+    if cx.rules.source == Source::Gateway && !code.starts_with(GRANT) {
         return moderation::check_not_locked(cx.rows, user);
     }
     moderation::check_active(cx.rows, user)

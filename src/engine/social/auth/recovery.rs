@@ -24,7 +24,7 @@ const MAILBOXES_MAX: usize = 5;
 
 /// Rejects an address that no gateway has written. Otherwise users could confirm addresses that are not theirs.
 pub(crate) fn check_address(cx: Context<'_>) -> Result<(), Refusal> {
-    if cx.rules.source == Source::Door || cx.is_takeover() {
+    if cx.rules.source == Source::Gateway || cx.is_takeover() {
         Ok(())
     } else {
         Err(bad_request("set your e-mail address in the web UI"))

@@ -69,11 +69,11 @@ fn a_sign_up_stores_its_password_only_with_its_account() {
     let mut host = site();
     operate(&mut host, Operation::invite("one", UNTIL).unwrap());
     let cases = [
-        (20, Source::Person, "eve", "one", Some(ErrorCode::NotRegistered)),
-        (20, Source::Door, "ann", "one", Some(ErrorCode::NameTaken)),
-        (20, Source::Door, "eve", "one", None),
-        (20, Source::Door, "eve", "one", None),
-        (21, Source::Door, "fay", "one", Some(ErrorCode::NotInvited)),
+        (20, Source::User, "eve", "one", Some(ErrorCode::NotRegistered)),
+        (20, Source::Gateway, "ann", "one", Some(ErrorCode::NameTaken)),
+        (20, Source::Gateway, "eve", "one", None),
+        (20, Source::Gateway, "eve", "one", None),
+        (21, Source::Gateway, "fay", "one", Some(ErrorCode::NotInvited)),
     ];
     for (who, source, name, invite, error) in cases {
         host.rules.source = source;

@@ -29,7 +29,7 @@ fn an_unfollow_at_a_cut_off_host_ends_a_follow_that_the_host_lacked() {
     b.pull(&a);
     a.join(1, "bob");
     assert_eq!(refused(b.try_ask(1, "i", Operation::unfollow("bob"))), ErrorCode::NotJoined);
-    b.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
+    b.rules = AdmissionRules { source: Source::Gateway, is_cut_off: true, ..AdmissionRules::default() };
     b.leave(1, "bob");
     a.pull(&b);
     b.pull(&a);
@@ -47,7 +47,7 @@ fn a_repeated_follow_at_a_cut_off_host_keeps_its_date() {
     host.register(1, "ann");
     host.register(2, "bob");
     host.join(1, "bob");
-    host.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
+    host.rules = AdmissionRules { source: Source::Gateway, is_cut_off: true, ..AdmissionRules::default() };
     host.wall.0 += micros(DAY);
     assert_eq!(refused(host.try_ask(1, "i", Operation::follow("bob"))), ErrorCode::AlreadyJoined);
 }
@@ -161,7 +161,7 @@ fn a_block_repeated_at_a_cut_off_host_overrides_an_earlier_unblock() {
     a.ask(1, block(Value::On));
     b.pull(&a);
     a.ask(1, block(Value::Off));
-    b.rules = AdmissionRules { source: Source::Door, is_cut_off: true, ..AdmissionRules::default() };
+    b.rules = AdmissionRules { source: Source::Gateway, is_cut_off: true, ..AdmissionRules::default() };
     b.ask(1, block(Value::On));
     a.pull(&b);
     assert_eq!(refused(a.try_ask(1, "again", block(Value::On))), ErrorCode::AlreadyJoined);

@@ -68,7 +68,8 @@ pub(crate) fn of_own_device(rows: &dyn Rows, key: &PublicKey, source: Source, op
     let is_name =
         |record: &Record<String>| record.collection == Collection::DeviceName && record.key == RecordKey::Id(key);
     let is_own = *op == Operation::revoke_device(key) || matches!(op, Operation::Record(record) if is_name(record));
-    let user = (source == Source::Door && is_own).then(|| devices::active_holder(&Unsuspended(rows), key).ok())??;
+    let user =
+        (source == Source::Gateway && is_own).then(|| devices::active_holder(&Unsuspended(rows), key).ok())??;
     moderation::check_not_locked(rows, user).is_ok().then_some(user)
 }
 

@@ -251,7 +251,7 @@ fn only_a_live_upload_can_be_attached() {
     let world = &mut World::new(None);
     let [ended, expired, forged] = [(); 3].map(|()| upload(world));
     let unrecorded = world.store(&[0], 9);
-    let error = world.request_from(Source::Person, 0, world.describe(unrecorded)).unwrap_err();
+    let error = world.request_from(Source::User, 0, world.describe(unrecorded)).unwrap_err();
     assert!(error.message.contains("HTTP API"), "{error}");
     // The tombstone wins over a later write on the other side of a partition.
     world.request(0, world.end(ended)).unwrap();

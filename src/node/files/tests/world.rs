@@ -208,7 +208,7 @@ impl World {
 
     /// Sends a request of another account.
     pub(super) fn request_as(&mut self, key: PublicKey, host: usize, op: Operation) -> Result<PostId, Refusal> {
-        self.send(key, Source::Door, host, op)
+        self.send(key, Source::Gateway, host, op)
     }
 
     fn send(&mut self, key: PublicKey, source: Source, host: usize, op: Operation) -> Result<PostId, Refusal> {
@@ -222,7 +222,7 @@ impl World {
 
     /// Sends a request through a gateway.
     pub(super) fn request(&mut self, host: usize, op: Operation) -> Result<PostId, Refusal> {
-        self.request_from(Source::Door, host, op)
+        self.request_from(Source::Gateway, host, op)
     }
 
     /// Copies about so many bytes of the log, and at least one entry.

@@ -39,12 +39,12 @@ impl Driver {
     /// Reports a client's account to the node. An unregistered key may register at any time, so it is never cached.
     pub(super) fn identify(&mut self, id: ClientId) {
         let now = self.now().mono;
-        let Some(client) = self.clients.get(&id).filter(|client| client.rank == Rank::Person) else { return };
+        let Some(client) = self.clients.get(&id).filter(|client| client.rank == Rank::User) else { return };
         let Some(key) = client.key.filter(|_| client.person.is_none_or(|(_, until)| now >= until)) else { return };
         let anonymous = Share::Address(client.addr);
         let read = move |rows: &dyn Rows| Input::ClientIdentified {
             client: id,
-            share: named_speaker(rows, &key).map_or(anonymous, Share::Person),
+            share: named_speaker(rows, &key).map_or(anonymous, Share::Account),
         };
         if self.channels.store.is_on_disk() && self.channels.readers.keys.try_push(move |rows, ()| read(rows)) {
             self.identifying.insert(id, Vec::new());
@@ -57,7 +57,7 @@ impl Driver {
         let until = self.now().mono + IDENTIFIED_FOR;
         let mut waiting = self.identifying.remove(&id).into_iter().flatten();
         let Some(client) = self.clients.get_mut(&id) else { return };
-        client.person = if let Share::Person(person) = share { Some((person, until)) } else { None };
+        client.person = if let Share::Account(person) = share { Some((person, until)) } else { None };
         if client.person.is_some() {
             client.usage.on_account();
         }

@@ -63,7 +63,7 @@ impl Rig {
 
     /// Opens a client's connection, with the writer to it and a reader of what is written.
     fn open(&mut self, client: u64) -> (FrameWriter<DuplexStream>, FrameReader<DuplexStream>) {
-        self.open_as(client, Rank::Person, Ipv4Addr::LOCALHOST)
+        self.open_as(client, Rank::User, Ipv4Addr::LOCALHOST)
     }
 
     fn open_as(
@@ -153,7 +153,7 @@ async fn a_backlog_spread_over_many_connections_counts_as_one() {
     let other = 1_000;
     let gateway = 1_001;
     let mut open: Vec<_> = (0..127).map(|client| rig.open(client)).collect();
-    open.push(rig.open_as(other, Rank::Person, Ipv4Addr::new(10, 0, 0, 1)));
+    open.push(rig.open_as(other, Rank::User, Ipv4Addr::new(10, 0, 0, 1)));
     open.push(rig.open_as(gateway, Rank::Operator, Ipv4Addr::LOCALHOST));
     for client in 0..127 {
         rig.driver.reply(ClientId(client), of_size(limits::ANSWERS_WAITING_BYTES_MAX / 128));
@@ -288,7 +288,7 @@ async fn a_keys_account_is_cached_briefly_once_it_is_registered() {
     let op = Operation::register("ann".parse().unwrap());
     let login = Write::Operation(OperationRequest::from_parts(KEY, "r1".parse().unwrap(), op, Default::default()));
     store.commit(epoch, Wall(1), vec![(WriteId(1), Write::SetOrigin(origin())), (WriteId(2), login)]).unwrap();
-    let ann = Some(Input::ClientIdentified { client, share: Share::Person(UserId::of(&KEY)) });
+    let ann = Some(Input::ClientIdentified { client, share: Share::Account(UserId::of(&KEY)) });
     assert_eq!([told(&mut rig), told(&mut rig)], [ann.clone(), None]);
     tokio::time::advance(identity::IDENTIFIED_FOR).await;
     assert_eq!(told(&mut rig), ann);

@@ -86,7 +86,7 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     let rank = shared.rank_of(key.as_ref());
     let addr = link.network();
     match rank {
-        Rank::Person => link.limit_sent(limits::PERSON_BYTES_SENT_MAX),
+        Rank::User => link.limit_sent(limits::ACCOUNT_BYTES_SENT_MAX),
         Rank::Operator => link.widen(),
     }
     let opened = Event::ClientOpened { client, key, rank, addr, version, frames, usage: link.usage() };
@@ -151,10 +151,10 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
     let feeds_max = match caller.rank {
         Rank::Operator => {
             // One more for the requests, and one for the multiplexer.
-            link.allow_streams(limits::DOOR_FEEDS_MAX + 2);
-            limits::DOOR_FEEDS_MAX
+            link.allow_streams(limits::GATEWAY_FEEDS_MAX + 2);
+            limits::GATEWAY_FEEDS_MAX
         }
-        Rank::Person => limits::CLIENT_FEEDS_MAX,
+        Rank::User => limits::CLIENT_FEEDS_MAX,
     };
     let permits = Arc::new(Semaphore::new(feeds_max));
     let multiplexer = Arc::new(Multiplexer::default());

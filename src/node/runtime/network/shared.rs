@@ -70,7 +70,7 @@ impl Shared {
     pub(crate) fn rank_of(&self, key: Option<&PublicKey>) -> Rank {
         match key.and_then(|key| self.keyring.borrow().process(key)) {
             Some(_) => Rank::Operator,
-            None => Rank::Person,
+            None => Rank::User,
         }
     }
 

@@ -22,7 +22,7 @@ use gaggle_base::topology::Web;
 use gaggle_client::{Place, Places};
 
 /// The most streams per user or address, and also the most WebSockets.
-const STREAMS_MAX: usize = limits::PERSON_FEEDS_MAX;
+const STREAMS_MAX: usize = limits::ACCOUNT_FEEDS_MAX;
 /// The most requests in flight per user or address. All users of a gateway share its connection to the primary.
 const IN_FLIGHT_MAX: usize = 192;
 /// The most reads that run at once per user or address. The rest wait, so that one client cannot occupy every thread.
@@ -100,8 +100,8 @@ impl RateLimits {
             items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
             catch_ups: Mutex::new(Budget::new(40, Duration::from_secs(4))),
             read_permits: Mutex::default(),
-            streams: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
-            sockets: Places::new(limits::DOOR_FEEDS_MAX, STREAMS_MAX),
+            streams: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
+            sockets: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
             in_flight: Places::new(usize::MAX, IN_FLIGHT_MAX),
             responses: Places::new(ALL_RESPONSE_PARTS_MAX, RESPONSE_PARTS_MAX),
         }
@@ -109,7 +109,7 @@ impl RateLimits {
 
     /// The number of open WebSockets.
     pub(crate) fn open_sockets(&self) -> usize {
-        limits::DOOR_FEEDS_MAX - self.sockets.free()
+        limits::GATEWAY_FEEDS_MAX - self.sockets.free()
     }
 
     fn now(&self) -> gaggle_base::time::Instant {
@@ -239,7 +239,7 @@ impl RateLimits {
 
 /// Reserves half of the permits for logged-in users, because one client can have many addresses.
 fn take_live(places: &Arc<Places<Principal>>, principal: Principal) -> ApiResult<Place<Principal>> {
-    let is_reserved = matches!(principal, Principal::Address(_)) && places.free() <= limits::DOOR_FEEDS_MAX / 2;
+    let is_reserved = matches!(principal, Principal::Address(_)) && places.free() <= limits::GATEWAY_FEEDS_MAX / 2;
     places.take(principal).filter(|_| !is_reserved).ok_or_else(|| ApiError::rate_limited(60))
 }
 
@@ -323,7 +323,7 @@ mod tests {
         };
         let anonymous = take_all(|bytes| Principal::Address(bytes.into()));
         let members = take_all(|bytes| Principal::Apps(UserId(bytes)));
-        assert_eq!([anonymous.len(), members.len()], [limits::DOOR_FEEDS_MAX / 2; 2]);
+        assert_eq!([anonymous.len(), members.len()], [limits::GATEWAY_FEEDS_MAX / 2; 2]);
     }
 
     #[test]

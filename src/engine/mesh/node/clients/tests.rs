@@ -46,10 +46,7 @@ fn follower() -> Node {
         view: None,
     };
     give(2, Input::Heartbeat { from: id("W2"), heartbeat });
-    give(
-        3,
-        Input::ClientOpened { client: ClientId(9), key: None, rank: Rank::Person, addr: Ipv4Addr::LOCALHOST.into() },
-    );
+    give(3, Input::ClientOpened { client: ClientId(9), key: None, rank: Rank::User, addr: Ipv4Addr::LOCALHOST.into() });
     assert_eq!(give(4, request_from(9, RequestBody::Assign)), [Some(id("W2"))]);
     node
 }
@@ -133,7 +130,7 @@ fn only_an_operator_drains() {
         let out = outputs_for(rank, RequestBody::Drain { process: id("W2") });
         out.contains(&Output::Send { to: id("W2"), message: PeerMessage::Drain })
     };
-    assert_eq!((drain(Rank::Person), drain(Rank::Operator)), (false, true));
+    assert_eq!((drain(Rank::User), drain(Rank::Operator)), (false, true));
 }
 
 #[test]
@@ -150,7 +147,7 @@ fn only_an_operator_sees_addresses_and_pids() {
         let processes = status.unwrap().hosts.into_iter().flat_map(|host| host.processes);
         processes.filter(|process| process.addr.is_some() || process.pid != 0).count()
     };
-    assert_eq!((reported(Rank::Person), reported(Rank::Operator) > 0), (0, true));
+    assert_eq!((reported(Rank::User), reported(Rank::Operator) > 0), (0, true));
 }
 
 /// W1 after it has taken over, and a client of this rank.
@@ -176,7 +173,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
         };
         refusal.code == ErrorCode::Busy
     };
-    let mut node = serving(Rank::Person);
+    let mut node = serving(Rank::User);
     let mut number = 10;
     // Counts how many of 100 new keys are denied a long read, and how many a feed.
     let mut refused = |person: Option<UserId>, addr: [u8; 4]| {
@@ -188,10 +185,10 @@ fn further_keys_bring_no_further_reads_or_feeds() {
             let key = Some(PublicKey(blake3::hash(&number.to_le_bytes()).into()));
             node.handle_input(
                 at(22),
-                Input::ClientOpened { client, key, rank: Rank::Person, addr: addr.into() },
+                Input::ClientOpened { client, key, rank: Rank::User, addr: addr.into() },
                 &mut reads,
             );
-            let share = person.map_or(Share::Address(addr.into()), Share::Person);
+            let share = person.map_or(Share::Address(addr.into()), Share::Account);
             node.handle_input(at(22), Input::ClientIdentified { client, share }, &mut reads);
             node.handle_input(at(22), request_from(number, RequestBody::Query(Query::Devices)), &mut reads);
             let feed = FeedId(number);
@@ -205,7 +202,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
         }
         [reads, feeds].map(|out| out.into_iter().filter(is_busy).count())
     };
-    let over = [100 - limits::PERSON_LONG_READS_MAX, 100 - limits::PERSON_FEEDS_MAX];
+    let over = [100 - limits::ACCOUNT_LONG_READS_MAX, 100 - limits::ACCOUNT_FEEDS_MAX];
     let ann = Some(UserId([1; 16]));
     let bob = Some(UserId([2; 16]));
     let home = [10, 0, 0, 1];
@@ -219,7 +216,7 @@ fn further_keys_bring_no_further_reads_or_feeds() {
 fn oversized_and_forbidden_queries_are_not_queued_whole() {
     let ask = |question| {
         let mut out = Vec::new();
-        serving(Rank::Person).handle_input(at(22), request_from(10, RequestBody::Query(question)), &mut out);
+        serving(Rank::User).handle_input(at(22), request_from(10, RequestBody::Query(question)), &mut out);
         out.pop()
     };
     let names = || vec![String::new(); 30_000];
@@ -269,7 +266,7 @@ fn only_gateways_receive_the_preferences_of_users() {
         let QueryResponse::Profiles { profiles: people, .. } = answer else { panic!("{answer:?}") };
         people[0].preferences.clone()
     };
-    assert_eq!([reported(Rank::Person), reported(Rank::Operator)], ["", "{}"]);
+    assert_eq!([reported(Rank::User), reported(Rank::Operator)], ["", "{}"]);
 }
 
 #[test]

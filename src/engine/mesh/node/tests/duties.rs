@@ -249,7 +249,7 @@ fn all_processes_learn_of_the_first_session_at_once() {
     assert_eq!(two.hold(Duty::Serve), [true, false]);
     two.run(600, &[0, 1]);
     assert!(two.nodes.iter().all(Node::is_quiet));
-    two.ask(Rank::Person);
+    two.ask(Rank::User);
     assert!(two.nodes[0].poll_timeout().is_some_and(|due| due <= at(two.ms).mono));
     two.run(10, &[0, 1]);
     assert!(!two.nodes.iter().any(Node::is_quiet));
@@ -395,7 +395,7 @@ fn two_relays() -> TwoNodes {
     two.connect(0);
     two.connect(1);
     two.run(3_000, &[0, 1]);
-    two.ask(Rank::Person);
+    two.ask(Rank::User);
     two.run(1_000, &[0, 1]);
     two
 }

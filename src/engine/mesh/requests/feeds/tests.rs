@@ -29,7 +29,7 @@ fn new_feed(number: u64, list: StreamKind) -> NewFeed {
 
 /// Opens a stream for the user with this number.
 fn open_for(feeds: &mut Feeds, person: u64, new: NewFeed) {
-    feeds.open(at(0).mono, new, user(person), Share::Person(user(person)));
+    feeds.open(at(0).mono, new, user(person), Share::Account(user(person)));
 }
 
 /// A vector with these numbers of entries from the hosts `a` and `b`.
@@ -162,9 +162,9 @@ fn anonymous_clients_cannot_use_all_stream_slots() {
 fn a_closed_feed_keeps_its_place_until_its_read_is_done() {
     let mut feeds = Feeds::new(Epoch(1), Readers::Everybody);
     let shown = held(1, 0);
-    let share = Share::Person(user(1));
+    let share = Share::Account(user(1));
     let mut reads = Vec::new();
-    for number in (0..).take(limits::PERSON_FEEDS_MAX) {
+    for number in (0..).take(limits::ACCOUNT_FEEDS_MAX) {
         let feed = FeedId(number);
         let client = ClientId(number);
         open_for(&mut feeds, 1, new_feed(number, StreamKind::Home));

@@ -175,7 +175,7 @@ fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
     host.wall = Wall(20 * SECOND);
     assert_eq!(act(&mut host, "a", sent_at(9), post("text")).unwrap_err().reason, Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", sent_at(10), post("text")).unwrap().accepted.unwrap().hlc.wall(), Wall(10 * SECOND));
-    host.rules.source = Source::Person;
+    host.rules.source = Source::User;
     assert_eq!(act(&mut host, "b", sent_at(15), post("text")).unwrap_err().reason, Some(Reason::LeaseExpired));
 }
 

@@ -76,7 +76,7 @@ fn a_rejection_of_sign_ups_can_be_undone_until_their_passwords_are_erased() {
     for (days, is_undone) in [(1, true), (6, true), (7, false), (10, false)] {
         let [mut host, _] = hosts();
         host.write(Write::RaiseVersion(gaggle_protocol::wire::VERSION));
-        host.rules.source = Sender::Door;
+        host.rules.source = Sender::Gateway;
         let id = host.timed_id();
         host.request(APPLICANT, id.as_str(), Operation::set_password("password").unwrap()).unwrap();
         let action = host.bulk(None, Measure::Reject, &[user(APPLICANT)]);

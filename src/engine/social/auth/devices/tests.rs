@@ -77,7 +77,7 @@ fn a_revocation_or_a_new_password_invalidates_earlier_codes() {
     }
     host.ask(2, Operation::revoke_device(user(2)));
     assert_eq!(refused(host.add_device(3, "ann", "next")), ErrorCode::WrongCode);
-    host.rules.source = Source::Door;
+    host.rules.source = Source::Gateway;
     assert!(host.add_device(3, "ann", &grant).is_ok(), "a grant survives the logout of its browser");
     let unused = format!("{GRANT}y");
     offer(&mut host, 1, &unused);
@@ -198,7 +198,7 @@ fn only_a_gateway_can_exchange_a_code_granted_to_an_app() {
     let code = format!("{GRANT}x");
     host.ask(1, Operation::offer_code(&code, Wall(host.wall.0 + MINUTE)).unwrap());
     assert_eq!(refused(host.add_device(3, "Ann", &code)), ErrorCode::WrongCode);
-    host.rules.source = Source::Door;
+    host.rules.source = Source::Gateway;
     host.add_device(3, "Ann", &code).unwrap();
 }
 
@@ -209,7 +209,7 @@ fn only_a_gateway_can_register_an_app() {
     assert_eq!(refused(host.try_ask(9, "a", register())), ErrorCode::NotRegistered);
     let query = (user(8), Query::App(user(9)));
     assert_eq!(host.read(&query).unwrap_err().code, ErrorCode::UnknownUser);
-    host.rules.source = Source::Door;
+    host.rules.source = Source::Gateway;
     host.try_ask(9, "a", register()).unwrap();
     assert_eq!(host.read(&query), Ok(QueryResponse::Value(Value::Text("{}".parse().unwrap()))));
 }
@@ -220,7 +220,7 @@ fn a_gateway_can_store_the_password_before_the_registration() {
     let mut host = Host::new("a", 1_000);
     let password = || Operation::set_password("a stretched password").unwrap();
     assert_eq!(refused(host.try_ask(1, "a", password())), ErrorCode::NotRegistered, "anybody can make keys");
-    host.rules.source = Source::Door;
+    host.rules.source = Source::Gateway;
     host.ask(1, password());
     // The gateway has died, and the sign-up is retried with a new key.
     host.ask(2, password());

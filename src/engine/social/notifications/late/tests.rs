@@ -36,7 +36,7 @@ fn mention(host: &mut Host, id: &str) {
 fn checkpoint_command(host: &mut Host) -> Write {
     let id = host.fresh_id().parse().unwrap();
     let command = Action::CheckpointInbox(Hlc::ZERO).into();
-    let rules = AdmissionRules { source: Source::Door, ..host.rules.clone() };
+    let rules = AdmissionRules { source: Source::Gateway, ..host.rules.clone() };
     Write::Command(CommandRequest { site: Default::default(), key: key(ANN), id, command, rules, terms: None })
 }
 

@@ -112,7 +112,7 @@ pub(crate) fn check_record(cx: Context<'_>, record: &Record) -> Result<(), Refus
         return check_attachable(cx, &attachment.files);
     }
     // Only a gateway knows that the files are stored, and that the caller has their content.
-    if cx.rules.source != Source::Door {
+    if cx.rules.source != Source::Gateway {
         return Err(bad_request("upload files through the HTTP API"));
     }
     let id = attachment.files.id;

@@ -95,7 +95,7 @@ async fn a_replaced_process_key_loses_its_privileges_without_a_restart() {
     let closed = soon(end.client_events.recv()).await;
     assert!(matches!(closed, Some(Event::Input(Input::ClientClosed { client: of })) if of == client), "{closed:?}");
     let _caller = Caller::with(&end, &identity).await;
-    assert_eq!(opened_as(&mut end).await.1, Rank::Person);
+    assert_eq!(opened_as(&mut end).await.1, Rank::User);
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use gaggle_base::time::{DAY, Instant};
 
 /// The users' quotas at one primary. They are kept in memory, so a failover resets them.
 #[derive(Debug)]
-pub(crate) struct PersonBudget {
+pub(crate) struct AccountQuota {
     bytes: Budget<UserId>,
     /// The keys that have exceeded their account's quota, and until when they are blocked.
     refused: BTreeMap<PublicKey, Instant>,
@@ -22,7 +22,7 @@ pub(crate) struct PersonBudget {
     in_debt: BTreeMap<UserId, Instant>,
 }
 
-impl PersonBudget {
+impl AccountQuota {
     pub(crate) fn new(bytes_per_day: u64) -> Self {
         Self { bytes: Budget::new(bytes_per_day, DAY), refused: BTreeMap::new(), in_debt: BTreeMap::new() }
     }
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn a_user_over_quota_is_blocked_with_every_key() {
-        let mut budget = PersonBudget::new(1_000);
+        let mut budget = AccountQuota::new(1_000);
         let [ann, bob] = [1, 2].map(|byte| UserId([byte; 16]));
         let keys = [1, 2, 3].map(|byte| PublicKey([byte; 32]));
         let at = |seconds: u64| Instant::from_micros(seconds * 1_000_000);

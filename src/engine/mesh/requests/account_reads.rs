@@ -21,17 +21,17 @@ struct Reader {
 
 /// The unfinished reads of a primary, by client and request number.
 #[derive(Debug, Default)]
-pub(crate) struct PersonReads {
+pub(crate) struct AccountReads {
     requests: BTreeMap<(ClientId, u64), Reader>,
     counts: Counts<Reader>,
 }
 
-impl PersonReads {
+impl AccountReads {
     /// Admits a read and chooses its queue, or rejects it if the user has too many. A user with many short reads is
     /// moved to the queue for long ones.
     pub(crate) fn add(&mut self, request: (ClientId, u64), share: Share, query: &Query) -> Result<Length, Refusal> {
         let reader = Reader { share, is_long: query.is_long() };
-        let max = if reader.is_long { limits::PERSON_LONG_READS_MAX } else { limits::PERSON_READS_MAX };
+        let max = if reader.is_long { limits::ACCOUNT_LONG_READS_MAX } else { limits::ACCOUNT_READS_MAX };
         // A probe checks that the server is alive, so it is exempt from the limit.
         let count = if *query == Query::WhoAmI { 0 } else { self.counts.of(&reader) };
         // Reject a request number that is in use, or the second response would release the first read's slot.
@@ -42,7 +42,7 @@ impl PersonReads {
 
         self.counts.add(reader);
         self.requests.insert(request, reader);
-        Ok(if reader.is_long || count >= limits::PERSON_SHORT_READS_MAX { Length::Long } else { Length::Short })
+        Ok(if reader.is_long || count >= limits::ACCOUNT_SHORT_READS_MAX { Length::Long } else { Length::Short })
     }
 
     pub(crate) fn has(&self, request: (ClientId, u64)) -> bool {
