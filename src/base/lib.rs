@@ -2,13 +2,13 @@
 //!
 //! This crate is internal. Programs use it through `gaggle` or `gaggle-client`.
 
-pub mod budget;
 pub mod capability;
 pub mod convert;
 pub mod error;
 pub mod id;
 pub mod limits;
 mod macros;
+pub mod rate_limit;
 pub mod steady;
 pub mod time;
 pub mod topology;

@@ -17,8 +17,8 @@ use crate::link::{Alpn, Link};
 use crate::memory::{Meter, Pool};
 use crate::places::Places;
 use crate::{tls, transport};
-use gaggle_base::budget::Budget;
 use gaggle_base::id::PublicKey;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::time::Instant;
 use gaggle_base::{convert, limits};
 use gaggle_protocol::wire::ALPN_FILES;
@@ -47,7 +47,7 @@ pub(super) async fn accept_all(
 ) {
     let clients = Places::new(limits::CLIENTS_MAX, limits::ADDRESS_CLIENTS_MAX);
     let verified = Places::new(HANDSHAKES_VERIFIED_MAX, ADDRESS_HANDSHAKES_MAX);
-    let mut rates = Budget::new(ADDRESS_RATE.0, ADDRESS_RATE.1);
+    let mut rates = RateLimit::new(ADDRESS_RATE.0, ADDRESS_RATE.1);
     let start = tokio::time::Instant::now();
     let mut handshakes = JoinSet::new();
     let mut pool = Pool::default();

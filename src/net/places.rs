@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use gaggle_base::budget::Counts;
+use gaggle_base::rate_limit::Counts;
 
 /// A pool of slots with a total limit and a limit per user. Dropping a [`Place`] frees its slot.
 #[derive(Debug)]

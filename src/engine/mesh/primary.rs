@@ -60,10 +60,10 @@ use crate::service::{Committed, Write, WriteId};
 use crate::wire::client::{Outcome, Response, ServerFrame, Written};
 use crate::wire::heartbeat::HostView;
 use crate::wire::peer::SenderMessage;
-use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, EntryId, Epoch, HostId, Origin, ProcessId, PublicKey, SessionToken, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::rate_limit::Counts;
 use gaggle_base::time::{Instant, Now, Wall};
 use gaggle_base::topology::AckLevel;
 

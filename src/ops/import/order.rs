@@ -1,8 +1,8 @@
 //! Which lines of an import must keep their order. The cost of a line does not depend on how many are in flight.
 
 use crate::export::line::{Request, name_by_id};
-use gaggle_base::budget::Counts;
 use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::rate_limit::Counts;
 use gaggle_client::v2::{Collection, Operation, PostId, RecordKey};
 
 /// An account's record in the second collection counts only if it is later than one in the first.

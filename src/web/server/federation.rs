@@ -10,9 +10,9 @@ use url::Url;
 
 use super::former::Former;
 use super::quotas::deferred_quota::Usage;
-use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::topology::FederationConfig;
 use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
@@ -110,13 +110,13 @@ pub struct Federation {
     loaded: watch::Sender<Option<Result<Loaded, String>>>,
     former: Arc<Former>,
     started: Instant,
-    budgets: Mutex<[Budget<UserId>; 7]>,
+    budgets: Mutex<[RateLimit<UserId>; 7]>,
 }
 
 impl Federation {
     pub(super) fn new(config: FederationConfig, former: Arc<Former>) -> Self {
         let minute = Duration::from_secs(60);
-        let activities = Budget::new(config.activities_per_minute.into(), minute);
+        let activities = RateLimit::new(config.activities_per_minute.into(), minute);
         Self {
             config,
             fetches: Semaphore::new(FETCHES_MAX),
@@ -130,12 +130,12 @@ impl Federation {
             started: Instant::now(),
             budgets: Mutex::new([
                 activities,
-                Budget::new(10, minute),
-                Budget::new(1, 15 * minute),
-                Budget::new(3, minute),
-                Budget::new(DOMAIN_FETCHES_MAX, 5 * minute),
-                Budget::new(limits::ACCOUNT_FORWARDS_MAX, 60 * minute),
-                Budget::new(limits::SERVER_FORWARDS_MAX, 60 * minute),
+                RateLimit::new(10, minute),
+                RateLimit::new(1, 15 * minute),
+                RateLimit::new(3, minute),
+                RateLimit::new(DOMAIN_FETCHES_MAX, 5 * minute),
+                RateLimit::new(limits::ACCOUNT_FORWARDS_MAX, 60 * minute),
+                RateLimit::new(limits::SERVER_FORWARDS_MAX, 60 * minute),
             ]),
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::quotas::rate_limits::address;
-use gaggle_base::budget::Budget;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::topology::Web;
 
 /// Requests per address: a burst for a classroom behind one router, and then 200 a second.
@@ -23,12 +23,12 @@ const REJECTION_DELAY: Duration = Duration::from_secs(1);
 struct Limit {
     web: Web,
     start: Instant,
-    requests: Mutex<Budget<IpAddr>>,
+    requests: Mutex<RateLimit<IpAddr>>,
 }
 
 /// Applies the limit to these routes and their fallback.
 pub(super) fn wrap<S: Clone + Send + Sync + 'static>(routes: Router<S>, web: Web) -> Router<S> {
-    let limit = Limit { web, start: Instant::now(), requests: Mutex::new(Budget::new(BURST, PERIOD)) };
+    let limit = Limit { web, start: Instant::now(), requests: Mutex::new(RateLimit::new(BURST, PERIOD)) };
     routes.layer(from_fn_with_state(Arc::new(limit), count))
 }
 

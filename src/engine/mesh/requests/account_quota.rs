@@ -7,15 +7,15 @@
 
 use std::collections::BTreeMap;
 
-use gaggle_base::budget::Budget;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::time::{DAY, Instant};
 
 /// The users' quotas at one primary. They are kept in memory, so a failover resets them.
 #[derive(Debug)]
 pub(crate) struct AccountQuota {
-    bytes: Budget<UserId>,
+    bytes: RateLimit<UserId>,
     /// The keys that have exceeded their account's quota, and until when they are blocked.
     refused: BTreeMap<PublicKey, Instant>,
     /// The accounts that have also used the next day's quota, and until when they are blocked.
@@ -24,7 +24,7 @@ pub(crate) struct AccountQuota {
 
 impl AccountQuota {
     pub(crate) fn new(bytes_per_day: u64) -> Self {
-        Self { bytes: Budget::new(bytes_per_day, DAY), refused: BTreeMap::new(), in_debt: BTreeMap::new() }
+        Self { bytes: RateLimit::new(bytes_per_day, DAY), refused: BTreeMap::new(), in_debt: BTreeMap::new() }
     }
 
     /// Returns an error if this key is blocked.

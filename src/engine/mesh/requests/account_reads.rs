@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use crate::mesh::io::Length;
 use crate::mesh::share::Share;
-use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::ClientId;
 use gaggle_base::limits;
+use gaggle_base::rate_limit::Counts;
 use gaggle_protocol::model::requests::query::Query;
 
 /// What a read counts against. A user's long and short queries have separate limits.

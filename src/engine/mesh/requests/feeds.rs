@@ -28,10 +28,10 @@ use crate::mesh::replication::replica_progress::Availability;
 use crate::mesh::share::Share;
 use crate::social::timelines::streams::{LiveRead, StreamStep, StreamSubscription};
 use crate::wire::client::{FeedFrame, StreamRequest};
-use gaggle_base::budget::Counts;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, FeedId, SessionToken, UserId, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::rate_limit::Counts;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Readers;
 

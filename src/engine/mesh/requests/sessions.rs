@@ -11,10 +11,10 @@ use std::time::Duration;
 use crate::mesh::io::{Output, Outputs, Rank};
 use crate::mesh::share::Share;
 use crate::wire::client::ServerFrame;
-use gaggle_base::budget::Budget;
 use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, Epoch, PublicKey, UserId};
 use gaggle_base::limits;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::time::Instant;
 use gaggle_base::topology::Budgets;
 use gaggle_protocol::model::record::operator_key;
@@ -52,11 +52,11 @@ enum Session {
 pub(crate) struct Sessions {
     clients: BTreeMap<ClientId, Client>,
     /// The rate limit on registrations, by address.
-    names: Budget<IpAddr>,
+    names: RateLimit<IpAddr>,
     /// The rate limit on attempts with passwords and codes, by address.
-    codes: Budget<IpAddr>,
+    codes: RateLimit<IpAddr>,
     /// The rate limit on two-factor codes, by the hash of the password that came with them.
-    second_factors: Budget<UserId>,
+    second_factors: RateLimit<UserId>,
     /// The epoch in which clients were last notified that this process serves, or `None` if it does not.
     announced: Option<Epoch>,
 }
@@ -64,9 +64,9 @@ pub(crate) struct Sessions {
 impl Sessions {
     /// Starts with no clients, and with these rate limits.
     pub(crate) fn new(budgets: Budgets) -> Self {
-        let names = Budget::new(budgets.registrations_per_hour, HOUR);
-        let codes = Budget::new(limits::CODES_MAX, limits::CODES_PERIOD);
-        let second_factors = Budget::new(limits::SECOND_FACTORS_PER_HOUR, HOUR);
+        let names = RateLimit::new(budgets.registrations_per_hour, HOUR);
+        let codes = RateLimit::new(limits::CODES_MAX, limits::CODES_PERIOD);
+        let second_factors = RateLimit::new(limits::SECOND_FACTORS_PER_HOUR, HOUR);
         Self { clients: BTreeMap::new(), names, codes, second_factors, announced: None }
     }
 

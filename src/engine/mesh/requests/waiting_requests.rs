@@ -7,9 +7,9 @@ use std::collections::{BTreeSet, VecDeque};
 
 use crate::mesh::share::Share;
 use crate::wire::client::{ActTerms, Request};
-use gaggle_base::budget::Counts;
 use gaggle_base::id::{ClientId, PublicKey, VersionVector};
 use gaggle_base::limits;
+use gaggle_base::rate_limit::Counts;
 use gaggle_base::time::Instant;
 
 /// A request with the identity of its sender.

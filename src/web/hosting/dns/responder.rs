@@ -8,7 +8,7 @@ use hickory_server::proto::op::{Header, Message, MessageType, ResponseCode};
 use hickory_server::proto::serialize::binary::BinDecodable;
 
 use crate::hosting::dns::zone::{UDP_BYTES_MAX, Zone};
-use gaggle_base::budget::Budget;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::time::Instant;
 
 /// UDP responses per second to one network (an IPv4 /24 or an IPv6 /56). A resolver needs a few per TTL.
@@ -24,15 +24,15 @@ pub(super) struct Responder {
     pub(super) gateways: Vec<IpAddr>,
     /// Randomly keyed, so that nobody can choose a network that shares another one's bucket.
     hasher: RandomState,
-    responses: Budget<u64>,
+    responses: RateLimit<u64>,
     /// Truncated responses to networks above their limit. A resolver whose address is being forged then retries over TCP,
     /// and the response is no larger than the query.
-    truncations: Budget<u64>,
+    truncations: RateLimit<u64>,
 }
 
 impl Responder {
     pub(super) fn new(zone: Zone) -> Self {
-        let limit = || Budget::new(RESPONSES_PER_SECOND, Duration::from_secs(1));
+        let limit = || RateLimit::new(RESPONSES_PER_SECOND, Duration::from_secs(1));
         Self { zone, gateways: Vec::new(), hasher: RandomState::new(), responses: limit(), truncations: limit() }
     }
 

@@ -14,10 +14,10 @@ use tokio::time::Instant;
 
 use crate::error::{ApiError, ApiResult};
 use crate::server::quotas::rate_headers::{self, Allowance};
-use gaggle_base::budget::Budget;
 use gaggle_base::convert;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::topology::Web;
 use gaggle_client::{Place, Places};
 
@@ -57,26 +57,26 @@ impl LoginMark {
 pub struct RateLimits {
     start: Instant,
     /// Requests per address without a valid token: a burst of 1,000, then 100 a second.
-    anonymous: Mutex<Budget<IpAddr>>,
+    anonymous: Mutex<RateLimit<IpAddr>>,
     /// Requests per user: a burst of 2,000, then 500 a second.
-    users: Mutex<Budget<Principal>>,
+    users: Mutex<RateLimit<Principal>>,
     /// Sign-ups per address.
-    registrations: Mutex<Budget<IpAddr>>,
+    registrations: Mutex<RateLimit<IpAddr>>,
     /// App registrations per address. Some apps register at every login.
-    apps: Mutex<Budget<IpAddr>>,
+    apps: Mutex<RateLimit<IpAddr>>,
     /// Tokens that apps obtain for themselves, per address. A bot may ask at every start.
-    app_tokens: Mutex<Budget<IpAddr>>,
+    app_tokens: Mutex<RateLimit<IpAddr>>,
     /// Sign-ups without an invite and app registrations, of all addresses together. One address can use half.
-    all_new: Mutex<Budget<()>>,
+    all_new: Mutex<RateLimit<()>>,
     /// Login attempts per address: a burst of 300, then one a second.
-    logins: Mutex<Budget<IpAddr>>,
+    logins: Mutex<RateLimit<IpAddr>>,
     /// Attempts per token to change the password or delete the account. Guesses in a stolen browser must not lock the
     /// owner out elsewhere.
-    new_passwords: Mutex<Budget<PublicKey>>,
+    new_passwords: Mutex<RateLimit<PublicKey>>,
     /// Stream items per user or address: a burst of 2,000, then 1,000 a second.
-    items: Mutex<Budget<Principal>>,
+    items: Mutex<RateLimit<Principal>>,
     /// Streams opened at a cursor: a burst of 40, then 10 a second. The primary sends items ahead even if they are not read.
-    catch_ups: Mutex<Budget<Principal>>,
+    catch_ups: Mutex<RateLimit<Principal>>,
     read_permits: Mutex<BTreeMap<Principal, Weak<Semaphore>>>,
     streams: Arc<Places<Principal>>,
     sockets: Arc<Places<Principal>>,
@@ -86,19 +86,19 @@ pub struct RateLimits {
 
 impl RateLimits {
     pub(crate) fn new(registrations_per_hour: u64) -> Self {
-        let budget = |amount, seconds| Mutex::new(Budget::new(amount, Duration::from_secs(seconds)));
+        let budget = |amount, seconds| Mutex::new(RateLimit::new(amount, Duration::from_secs(seconds)));
         Self {
             start: Instant::now(),
             anonymous: budget(1_000, 10),
-            users: Mutex::new(Budget::new(2_000, Duration::from_secs(4))),
+            users: Mutex::new(RateLimit::new(2_000, Duration::from_secs(4))),
             registrations: budget(registrations_per_hour, 3_600),
             apps: budget(registrations_per_hour, 3_600),
             app_tokens: budget(registrations_per_hour.max(300), 3_600),
-            all_new: Mutex::new(Budget::new(registrations_per_hour.saturating_mul(4), Duration::from_secs(3_600))),
-            logins: Mutex::new(Budget::new(limits::CODES_MAX, limits::CODES_PERIOD)),
-            new_passwords: Mutex::new(Budget::new(10, Duration::from_secs(600))),
-            items: Mutex::new(Budget::new(2_000, Duration::from_secs(2))),
-            catch_ups: Mutex::new(Budget::new(40, Duration::from_secs(4))),
+            all_new: Mutex::new(RateLimit::new(registrations_per_hour.saturating_mul(4), Duration::from_secs(3_600))),
+            logins: Mutex::new(RateLimit::new(limits::CODES_MAX, limits::CODES_PERIOD)),
+            new_passwords: Mutex::new(RateLimit::new(10, Duration::from_secs(600))),
+            items: Mutex::new(RateLimit::new(2_000, Duration::from_secs(2))),
+            catch_ups: Mutex::new(RateLimit::new(40, Duration::from_secs(4))),
             read_permits: Mutex::default(),
             streams: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
             sockets: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
@@ -117,13 +117,13 @@ impl RateLimits {
     }
 
     /// Takes one unit, or fails with the time to wait.
-    fn take<K: Ord + Copy>(&self, budget: &Mutex<Budget<K>>, user: K) -> ApiResult<()> {
+    fn take<K: Ord + Copy>(&self, budget: &Mutex<RateLimit<K>>, user: K) -> ApiResult<()> {
         let taken = budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), user, 1);
         rate_headers::note(self.allowance(budget, user));
         taken.map_err(|wait| ApiError::rate_limited(wait.as_secs() + 1))
     }
 
-    fn allowance<K: Ord + Copy>(&self, budget: &Mutex<Budget<K>>, user: K) -> Allowance {
+    fn allowance<K: Ord + Copy>(&self, budget: &Mutex<RateLimit<K>>, user: K) -> Allowance {
         let (limit, remaining, refill) = budget.lock().unwrap_or_else(PoisonError::into_inner).level(self.now(), &user);
         Allowance { limit, remaining, refill }
     }
@@ -177,7 +177,7 @@ impl RateLimits {
     }
 
     /// Waits for one unit. A caller that gives up has consumed nothing.
-    async fn wait_for(&self, budget: &Mutex<Budget<Principal>>, principal: Principal) {
+    async fn wait_for(&self, budget: &Mutex<RateLimit<Principal>>, principal: Principal) {
         let take = || budget.lock().unwrap_or_else(PoisonError::into_inner).take(self.now(), principal, 1);
         while let Err(wait) = take() {
             tokio::time::sleep(wait).await;

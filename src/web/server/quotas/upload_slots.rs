@@ -9,8 +9,8 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
 use crate::error::{ApiError, ApiResult};
-use gaggle_base::budget::Budget;
 use gaggle_base::id::UserId;
+use gaggle_base::rate_limit::RateLimit;
 use gaggle_base::topology::MediaConfig;
 use gaggle_client::{Place, Places};
 use gaggle_media::Job;
@@ -44,9 +44,9 @@ pub struct UploadSlots {
     pictures: Semaphore,
     videos: Semaphore,
     start: Instant,
-    stored: Mutex<Budget<UserId>>,
+    stored: Mutex<RateLimit<UserId>>,
     link_images: Semaphore,
-    link_image_bytes: Mutex<Budget<UserId>>,
+    link_image_bytes: Mutex<RateLimit<UserId>>,
     downloads: Arc<Places<IpAddr>>,
     archives: Arc<Places<UserId>>,
 }
@@ -81,9 +81,9 @@ impl UploadSlots {
             pictures: Semaphore::new(decoders),
             videos: Semaphore::new(decoders),
             start: Instant::now(),
-            stored: Mutex::new(Budget::new(hourly, Duration::from_secs(3_600))),
+            stored: Mutex::new(RateLimit::new(hourly, Duration::from_secs(3_600))),
             link_images: Semaphore::new(LINK_IMAGES_MAX),
-            link_image_bytes: Mutex::new(Budget::new(LINK_IMAGE_DAILY_BYTES_MAX, gaggle_base::time::DAY)),
+            link_image_bytes: Mutex::new(RateLimit::new(LINK_IMAGE_DAILY_BYTES_MAX, gaggle_base::time::DAY)),
             downloads: Places::new(DOWNLOADS_MAX, ADDRESS_DOWNLOADS_MAX),
             archives: Places::new(ARCHIVES_MAX, USER_ARCHIVES_MAX),
         }

@@ -1,6 +1,6 @@
 //! What one person or address may use, so that nobody's haste costs others their share.
 //!
-//! A [`Budget`] is the generic cell rate algorithm. Of everybody who has used something it keeps a single time: when all of it will be
+//! A [`RateLimit`] is the generic cell rate algorithm. Of everybody who has used something it keeps a single time: when all of it will be
 //! refilled.
 
 use std::collections::BTreeMap;
@@ -14,14 +14,14 @@ const USERS_MIN: usize = 1_024;
 
 /// An amount for each user. All of it may be used at once; it is refilled steadily, once in each period.
 #[derive(Debug)]
-pub struct Budget<K> {
+pub struct RateLimit<K> {
     amount: u64,
     period: Duration,
     refilled: BTreeMap<K, Instant>,
     tidy_above: usize,
 }
 
-impl<K: Ord> Budget<K> {
+impl<K: Ord> RateLimit<K> {
     /// This much for each user, in each period.
     pub fn new(amount: u64, period: Duration) -> Self {
         Self { amount: amount.max(1), period, refilled: BTreeMap::new(), tidy_above: USERS_MIN }
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn all_can_be_used_at_once_and_comes_back_steadily() {
-        let mut budget = Budget::new(10, SECOND * 10);
+        let mut budget = RateLimit::new(10, SECOND * 10);
         let at = |seconds: u64| Instant::from_micros(seconds * 1_000_000);
         assert_eq!(budget.take(at(5), "ann", 7), Ok(()));
         assert_eq!(
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn who_uses_nothing_is_forgotten() {
-        let mut budget = Budget::new(1, SECOND);
+        let mut budget = RateLimit::new(1, SECOND);
         for user in 0..10_000_u64 {
             assert_eq!(budget.take(Instant::from_micros(user * 10_000), user, 1), Ok(()));
         }
