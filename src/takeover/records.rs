@@ -4,9 +4,9 @@ use crate::items::{Act, Follow, Item, Target};
 use crate::source::row::{Converted, Fault, Row};
 use gaggle_base::{convert, limits};
 use gaggle_client::v2::admin_model::{DOCUMENTS, HIDE_TIMELINES, Text};
-use gaggle_client::v2::entrance::EmailBlock;
 use gaggle_client::v2::federation_model::{DomainRule, Severity};
 use gaggle_client::v2::personal::{FollowOptions, MuteOptions, Note};
+use gaggle_client::v2::sign_up_guards::EmailBlock;
 use gaggle_client::v2::{Collection, Value, key_of};
 use gaggle_federation::discovery::parse_domain;
 

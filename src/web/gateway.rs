@@ -298,7 +298,7 @@ async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<
     services.spawn(jobs::waves::worker(me).run(&gateway));
     services.spawn(jobs::worker(&gateway, me).run(&gateway));
     services.spawn(jobs::auto_delete::Clocks::default().run(&gateway));
-    services.spawn(oauth::entrance::Defences::default().run(&gateway));
+    services.spawn(oauth::sign_up_guards::Defences::default().run(&gateway));
     services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
     services.spawn(alerts::run(gateway, me, certificate));
     while services.join_next().await.is_some() {}

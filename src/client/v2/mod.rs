@@ -95,7 +95,7 @@ pub use gaggle_protocol::model::users::inbox::InboxState;
 pub use gaggle_protocol::model::users::preferences::Defaults;
 pub use gaggle_protocol::model::users::preferences::{Preferences, WebVisibility};
 pub use gaggle_protocol::model::users::wave;
-pub use gaggle_protocol::model::users::{auto_delete, entrance};
+pub use gaggle_protocol::model::users::{auto_delete, sign_up_guards};
 pub use gaggle_protocol::model::{
     consent, delivery as delivery_model, federation as federation_model, former, relay, remote, tagged,
 };

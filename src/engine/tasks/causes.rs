@@ -1,11 +1,11 @@
 //! The jobs that a log entry causes.
 
 use super::embeds;
-use super::letters;
+use super::id_collisions;
+use super::notice_mail;
 use super::push;
 use super::staff;
 use super::standing;
-use super::twins;
 use crate::replica::entry::{as_news, backdated};
 use crate::social::personal::auto_delete;
 use crate::social::personal::domain_blocks;
@@ -27,9 +27,9 @@ pub(super) fn caused_by(view: View<'_>, entry: &Entry) -> Vec<Job> {
         jobs.extend(push::jobs(view, entry));
         jobs.extend(standing::job(view, entry));
         jobs.extend(staff::jobs(view, entry));
-        jobs.extend(letters::job(view, entry));
+        jobs.extend(notice_mail::job(view, entry));
         jobs.extend(auto_delete::job(view, entry));
     }
-    jobs.extend(twins::jobs(view, entry));
+    jobs.extend(id_collisions::jobs(view, entry));
     jobs
 }

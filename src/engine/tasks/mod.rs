@@ -6,11 +6,11 @@
 mod causes;
 pub(crate) mod collections;
 mod embeds;
-mod letters;
+mod id_collisions;
+mod notice_mail;
 mod push;
 mod staff;
 mod standing;
-mod twins;
 
 use crate::replica::log::LogReader;
 use crate::replica::rows::Walk;

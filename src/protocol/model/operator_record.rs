@@ -10,7 +10,7 @@ use super::federation::{DomainRule, FederationSite, ServerStatus};
 use super::job;
 use super::relay::Relay;
 use super::users::access;
-use super::users::entrance::{EmailBlock, IpBlock};
+use super::users::sign_up_guards::{EmailBlock, IpBlock};
 use gaggle_base::topology::shared::Setting;
 
 /// The value type of a collection of the cluster's own records.

@@ -8,8 +8,8 @@ use crate::source::row::{Converted, Fault, Row};
 use crate::source::table::{Table, Turn};
 use gaggle_client::v2::Collection;
 use gaggle_client::v2::admin_model::Classification;
-use gaggle_client::v2::entrance::EmailBlock;
 use gaggle_client::v2::federation_model::Severity;
+use gaggle_client::v2::sign_up_guards::EmailBlock;
 use gaggle_ops::error::Error;
 
 pub(super) fn tables(site: &Site, config: &Config) -> Result<Vec<Table>, Error> {

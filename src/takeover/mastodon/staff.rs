@@ -16,8 +16,8 @@ use gaggle_base::{convert, limits};
 use gaggle_client::read_code;
 use gaggle_client::v2::access::InviteTerms;
 use gaggle_client::v2::admin_model::{Announcement, Category, Classification, Text};
-use gaggle_client::v2::entrance::{EmailBlock, IpBlock, IpSeverity};
 use gaggle_client::v2::federation_model::Severity;
+use gaggle_client::v2::sign_up_guards::{EmailBlock, IpBlock, IpSeverity};
 use gaggle_client::v2::{Collection, Value, key_of};
 use gaggle_protocol::model::requests::credentials::invite_key;
 

@@ -177,7 +177,7 @@ pub(super) async fn applicants(
     if selection.needs_addresses() {
         let mut addresses = Vec::new();
         for part in all.chunks(ADDRESSES_AT_ONCE) {
-            let read = reads::entrance::addresses(part.iter().map(|one| one.key).collect(), selection.now);
+            let read = reads::sign_up_guards::addresses(part.iter().map(|one| one.key).collect(), selection.now);
             addresses.extend(staff.operator().read(read).await?);
         }
         all =

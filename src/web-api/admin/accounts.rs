@@ -101,7 +101,7 @@ async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json
 async fn with_details(staff: &Staff, entities: Vec<(UserId, Json)>) -> ApiResult<Vec<Json>> {
     let (users, mut entities): (Vec<UserId>, Vec<Json>) = entities.into_iter().unzip();
     let operator = staff.operator();
-    let addresses = operator.read(reads::entrance::addresses(users.clone(), operator.cluster_time())).await?;
+    let addresses = operator.read(reads::sign_up_guards::addresses(users.clone(), operator.cluster_time())).await?;
     let invitations = operator.read(reads::admin::invitations(users)).await?;
     for ((entity, addresses), invitation) in entities.iter_mut().zip(addresses).zip(invitations) {
         entity["email"] = addresses.email.unwrap_or_default().into();

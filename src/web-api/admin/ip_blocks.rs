@@ -10,7 +10,7 @@ use crate::common::expiry;
 use crate::common::paging::PageParams;
 use gaggle_base::convert;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::entrance::{IpBlock, IpRange, IpSeverity};
+use gaggle_client::v2::sign_up_guards::{IpBlock, IpRange, IpSeverity};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value, key_of};
 use gaggle_web::entities::dates::{now, wall_time};
 use gaggle_web::error::{ApiError, ApiResult};

@@ -52,7 +52,7 @@ async fn read(caller: Caller) -> ApiResult {
         json!({"id": id, "name": device.name, "added": added, "this": device.key == mine})
     });
     let Security { recovery_codes, email } = caller.client.read(reads::auth::security()).await?;
-    let new_email = caller.gateway.client().read(reads::entrance::new_address(caller.me()?.user)).await?;
+    let new_email = caller.gateway.client().read(reads::sign_up_guards::new_address(caller.me()?.user)).await?;
     // The cluster has checked the token only for the current address.
     let new_email = new_email.filter(|_| email.is_some());
     json(&json!({

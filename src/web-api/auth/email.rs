@@ -9,7 +9,7 @@ use gaggle_client::v2::access::EmailAddress;
 use gaggle_client::v2::{Action, Collection, Operation, Value, reads};
 use gaggle_client::{AckLevel, token_key};
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::oauth::{entrance, mail};
+use gaggle_web::oauth::{mail, sign_up_guards};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -31,7 +31,7 @@ struct SetParams {
 
 /// The address that is to replace the caller's confirmed one.
 async fn new_address(caller: &Caller) -> ApiResult<Option<EmailAddress>> {
-    Ok(caller.gateway.client().read(reads::entrance::new_address(caller.me()?.user)).await?)
+    Ok(caller.gateway.client().read(reads::sign_up_guards::new_address(caller.me()?.user)).await?)
 }
 
 async fn current_address(caller: &Caller) -> ApiResult<Option<EmailAddress>> {
@@ -63,7 +63,7 @@ async fn send_confirmation(caller: &Caller, address: String) -> ApiResult {
     gateway.settings.email.as_ref().ok_or_else(|| ApiError::unsupported("e-mail"))?;
     // Each change sends an e-mail to any address, so it counts for the account: a new login would reset the token's limit.
     gateway.rate_limits.new_password(token_key(&format!("addresses of {user}")))?;
-    entrance::check_address(gateway, user, &address).await?;
+    sign_up_guards::check_address(gateway, user, &address).await?;
     mail::set_address(gateway, &caller.base, &caller.client, address, Vec::new()).await?;
     Ok(empty_object())
 }
@@ -98,7 +98,7 @@ async fn resend(caller: Caller, Params(ResendParams { email }): Params<ResendPar
 
 /// Responds with `false` while the user must confirm an address before posting.
 async fn check_confirmation(caller: Caller) -> ApiResult {
-    json(&!caller.gateway.client().read(reads::entrance::must_confirm(caller.me()?.user)).await?)
+    json(&!caller.gateway.client().read(reads::sign_up_guards::must_confirm(caller.me()?.user)).await?)
 }
 
 #[derive(Deserialize)]
@@ -113,7 +113,7 @@ async fn confirm(caller: Caller, Params(ConfirmParams { code }): Params<ConfirmP
     match first.or(new_address(&caller).await?).or(current) {
         Some(EmailAddress { confirmation: None, .. }) => {}
         Some(EmailAddress { address, confirmation }) if confirmation.as_ref() == Some(&code) => {
-            entrance::check_address(&caller.gateway, caller.me()?.user, &address).await?;
+            sign_up_guards::check_address(&caller.gateway, caller.me()?.user, &address).await?;
             let client = &caller.client;
             let value = Value::of(&EmailAddress { address, confirmation: None });
             let mut ops = vec![Operation::set_own(Collection::EmailAddress, value)];

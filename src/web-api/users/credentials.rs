@@ -16,11 +16,11 @@ use gaggle_media::Purpose;
 use gaggle_web::entities::account::editable_profile;
 use gaggle_web::entities::account::{FIELD_CHARS_MAX, FIELDS_MAX, Preferences, own_account};
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::federation::links;
+use gaggle_web::federation::verified_links;
 use gaggle_web::media::{form, uploads};
 use gaggle_web::oauth::apps::{App, find_app};
-use gaggle_web::oauth::entrance::requires_confirmation;
 use gaggle_web::oauth::login::{Credentials, SignedUp, name_device, sign_up};
+use gaggle_web::oauth::sign_up_guards::requires_confirmation;
 use gaggle_web::oauth::tokens::token_response;
 use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::params::{Params, Records, Verbatim, required};
@@ -103,7 +103,9 @@ async fn own(caller: &Caller) -> ApiResult {
 async fn respond(caller: &Caller, profile: &Profile) -> ApiResult {
     let gateway = &caller.gateway;
     let mut account = own_account(profile, &caller.base, &*gateway.site().await);
-    if requires_confirmation(gateway) && gateway.client().read(reads::entrance::must_confirm(profile.user)).await? {
+    if requires_confirmation(gateway)
+        && gateway.client().read(reads::sign_up_guards::must_confirm(profile.user)).await?
+    {
         account["must_confirm_email"] = true.into();
     }
     json(&account)
@@ -200,7 +202,7 @@ async fn apply(caller: &Caller, update: ProfileUpdate) -> ApiResult<Profile> {
     let outcome = caller.client.perform(Action::UpdateProfile(update)).await;
     caller.gateway.forget(&caller.me()?.name);
     let profile = caller.client.read_after(outcome?, reads::accounts::profile(None)).await?;
-    links::verify_local(&caller.gateway, profile.clone());
+    verified_links::verify_local(&caller.gateway, profile.clone());
     Ok(profile)
 }
 

@@ -8,7 +8,7 @@
 //! | [`drafts`], [`policies`] | a remote post and its interaction policy as they are stored |
 //! | [`consent`] | requests for approval, and the responses to ours |
 //! | [`threads`], [`profiles`] | walk the replies to a post, and the collections of an account |
-//! | [`links`] | verifies the links in profiles |
+//! | [`verified_links`] | verifies the links in profiles |
 //! | [`relays`](incoming::relays) | subscribes to relays, and stores what they pass on |
 //! | [`inbox`](incoming::inbox), [`activities`](incoming::activities) | verify an activity, and apply it |
 //! | [`third_party`](incoming::third_party), [`reports`](incoming::reports) | an activity that another account passes on; a `Flag` |
@@ -40,7 +40,6 @@ mod fetchers;
 mod followers;
 mod forwarding;
 pub mod incoming;
-pub mod links;
 mod missing;
 mod policies;
 mod posts;
@@ -53,6 +52,7 @@ mod signer;
 pub mod site;
 mod threads;
 pub(crate) mod upkeep;
+pub mod verified_links;
 
 use crate::server::state::Routes;
 

@@ -7,7 +7,7 @@ use url::Url;
 
 use super::fetch::{Bounds, Fetcher};
 use super::site::{Site, is_transient};
-use super::{accounts, links, posts};
+use super::{accounts, posts, verified_links};
 use crate::entities::account::link_in_html;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::UserId;
@@ -42,7 +42,7 @@ pub(super) async fn refresh(site: &Site, uri: &Url, profile: &Profile) -> ApiRes
     let pages = actor.fields.iter().filter_map(|field| link_in_html(&field.value)).collect();
     // An actor can name any page as its own, and with it that page's links.
     let own = Vec::from_iter(actor.url.iter().chain([uri]).filter(|page| same_origin(page, uri)).map(Url::to_string));
-    let verified = links::verified(site, pages, &own, &before.verified_links);
+    let verified = verified_links::verified(site, pages, &own, &before.verified_links);
     let (followers, following, posts, verified_links) =
         tokio::join!(open(&actor.followers), open(&actor.following), open(&actor.outbox), verified);
     let size = |collection: &ApiResult<Collection>| u32::try_from(collection.as_ref().ok()?.total?).ok();

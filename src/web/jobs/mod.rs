@@ -1,9 +1,10 @@
 //! Runs background jobs in a gateway. [`gaggle_engine::jobs`] decides which, and [`tasks`] does the work.
 
+mod animations;
 pub(crate) mod auto_delete;
 pub mod bulk;
 pub mod domain_block;
-mod loops;
+mod id_collisions;
 mod page_summary;
 mod poll_end;
 pub mod preview;
@@ -15,7 +16,6 @@ mod severance;
 mod slot;
 mod staff_push;
 mod tasks;
-mod twins;
 pub(crate) mod waves;
 
 use std::sync::Arc;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::auto_delete;
 use super::push::{Message, Pusher};
 use super::slot::Slot;
-use super::{loops, poll_end, preview, publish, severance, twins};
+use super::{animations, id_collisions, poll_end, preview, publish, severance};
 use crate::error::ApiError;
 use crate::federation::incoming::account_updates;
 use crate::federation::incoming::third_party;
 use crate::hosting::alerts::delivery;
-use crate::oauth::{letters, mail};
+use crate::oauth::{mail, notice_mail};
 use crate::outbound::OutboundError;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
@@ -38,12 +38,12 @@ pub(super) async fn perform(
             Ok(poll_end::run(&gateway.client(), post, *user, *end, task.request_id()).await?)
         }
         Task::Preview(post, link, _) => Ok(preview::run(gateway, post, link, task.request_id()).await?),
-        Task::FindLoops(post, _) => Ok(Box::pin(loops::run(gateway, post, task.request_id())).await?),
+        Task::FindLoops(post, _) => Ok(Box::pin(animations::run(gateway, post, task.request_id())).await?),
         Task::Publish(owner, key) => Ok(publish::run(&gateway.client(), *owner, *key).await?),
         Task::Mail(base, message) => mail::send(gateway, task, base, message).await,
-        Task::Letter(user, cause, letter) => letters::run(gateway, task.key(), *user, *cause, letter).await,
+        Task::Letter(user, cause, letter) => notice_mail::run(gateway, task.key(), *user, *cause, letter).await,
         Task::AnnounceSeverance(block) => Ok(severance::announce(&gateway.client(), block).await?),
-        Task::SuspendTwin(user) => Ok(twins::suspend(&gateway.client(), *user, task.request_id()).await?),
+        Task::SuspendTwin(user) => Ok(id_collisions::suspend(&gateway.client(), *user, task.request_id()).await?),
         Task::Push(owner, key, at) => {
             pusher.run(gateway, Message { owner: *owner, key: *key, at: *at, topic: None }, slot).await
         }

@@ -9,7 +9,7 @@ use crate::server::unknown_tokens::{DECLINED, PENDING};
 use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::entrance::{Applicant, Decision};
+use gaggle_client::v2::sign_up_guards::{Applicant, Decision};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
 use gaggle_protocol::model::requests::credentials::code_key;
 
@@ -32,7 +32,7 @@ pub(super) async fn check_recent(visitor: &Visitor, name: &str, proof: &str) -> 
     let client = visitor.gateway.client();
     let stored = client.account_record(operator_id(), Collection::Applicant, key(name)).await?.get::<Applicant>();
     let Some(applicant) = stored.filter(|applicant| applicant.password == code_key(proof)) else { return Ok(()) };
-    match client.read(reads::entrance::decision(applicant.user)).await? {
+    match client.read(reads::sign_up_guards::decision(applicant.user)).await? {
         Some(Decision::Pending) => Err(pending()),
         Some(Decision::Rejected) => Err(oauth_error("invalid_grant", DECLINED).with_reason("sign_up_declined")),
         Some(Decision::Approved) | None => Ok(()),

@@ -9,7 +9,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::locale::Locale;
 use crate::oauth::error::oauth_error;
 use crate::oauth::mail::{self, read_address};
-use crate::oauth::{applicants, entrance, sign_ups};
+use crate::oauth::{applicants, sign_up_guards, sign_ups};
 use crate::params::required;
 use crate::server::browser::{cookie, is_loopback, is_same_origin};
 use crate::server::caller::{Caller, Visitor};
@@ -24,7 +24,7 @@ use gaggle_base::id::{UserId, UserName};
 use gaggle_base::limits::REASON_CHARS_MAX;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::entrance::IpSeverity;
+use gaggle_client::v2::sign_up_guards::IpSeverity;
 use gaggle_client::v2::{Client, Operation, reads};
 use gaggle_client::{ClientError, ErrorCode, password_spellings, read_code};
 use gaggle_protocol::model::requests::credentials::derived_id;
@@ -113,7 +113,7 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
 pub async fn account_names(gateway: &Gateway, typed: &str) -> ApiResult<Vec<String>> {
     let Some((name, domain)) = typed.split_once('@') else { return Ok(vec![typed.to_owned()]) };
     let holders = match read_address(typed) {
-        Ok(address) => gateway.client().read(reads::entrance::holders(&address)).await?,
+        Ok(address) => gateway.client().read(reads::sign_up_guards::holders(&address)).await?,
         Err(_) => Vec::new(),
     };
     let mut names: Vec<String> = holders.into_iter().filter(|one| one.is_confirmed).map(|one| one.name).collect();
@@ -231,7 +231,7 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         Some(_) | None => gateway.rate_limits.registration(*addr)?,
     }
     let user = UserId::of(&token.key());
-    entrance::check_sign_up(visitor, user, credentials.email.as_deref()).await?;
+    sign_up_guards::check_sign_up(visitor, user, credentials.email.as_deref()).await?;
     let application = awaits_approval.then(|| application(credentials, token, &name, device)).transpose()?;
     if let Some(application) = &application {
         sign_ups::check(gateway, application).await?;
@@ -248,12 +248,12 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         client.write(set_password).await?;
         store_locale(visitor, credentials, &client).await;
         gateway.client().put_record(user, &application).await?;
-        entrance::note_sign_up(visitor, user, applicant).await;
+        sign_up_guards::note_sign_up(visitor, user, applicant).await;
         return Ok(SignedUp::AwaitsApproval);
     }
     let is_first = staff::is_new_site(gateway).await;
     client.sign_up(set_password, Operation::register_with(name, invite)).await?;
-    entrance::note_sign_up(visitor, user, None).await;
+    sign_up_guards::note_sign_up(visitor, user, None).await;
     store_locale(visitor, credentials, &client).await;
     if is_first {
         staff::offer_admin(gateway, user).await;

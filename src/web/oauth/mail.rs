@@ -162,7 +162,7 @@ pub async fn send(gateway: &Gateway, task: &Task, base: &str, mail: &Mail) -> Re
         Mail::Confirmation(user, name, _) => {
             let stored = client.account_record(*user, Collection::EmailAddress, RecordKey::Own).await?;
             let first = stored.get::<EmailAddress>().filter(|first| first.confirmation.is_some());
-            let unconfirmed = first.or(client.read(reads::entrance::new_address(*user)).await?);
+            let unconfirmed = first.or(client.read(reads::sign_up_guards::new_address(*user)).await?);
             let Some(EmailAddress { address, confirmation: Some(code) }) = unconfirmed else { return Ok(()) };
             let body = format!(
                 "Confirm that this is the e-mail address of @{}:\n\n{base}/settings?confirm={code}\n\n\

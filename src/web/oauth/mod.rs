@@ -8,16 +8,16 @@ mod applicants;
 pub mod apps;
 mod authorize;
 mod codes;
-pub mod entrance;
 mod error;
 pub mod former;
-pub mod letters;
 pub mod login;
 pub mod mail;
+pub mod notice_mail;
 mod pages;
 pub mod redirects;
 mod reset;
 mod session;
+pub mod sign_up_guards;
 pub mod sign_ups;
 pub mod tokens;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
-use crate::oauth::{entrance, mail};
+use crate::oauth::{mail, sign_up_guards};
 use crate::server::caller::Caller;
 use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
@@ -48,8 +48,8 @@ pub(super) async fn check(gateway: &Gateway, sign_up: &SignUp) -> ApiResult<()> 
     let shares_address = |other: &Stored<SignUp>| {
         other.value.email.as_ref().zip(sign_up.email.as_ref()).is_some_and(|(one, own)| is_same_address(one, own))
     };
-    if entrance::requires_confirmation(gateway) && others.iter().any(shares_address) {
-        return Err(entrance::address_in_use());
+    if sign_up_guards::requires_confirmation(gateway) && others.iter().any(shares_address) {
+        return Err(sign_up_guards::address_in_use());
     }
     if others.len() >= limits::SIGN_UPS_MAX {
         return Err(ApiError::unprocessable("Too many sign-ups await approval. Try again in a few days"));

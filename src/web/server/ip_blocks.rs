@@ -10,7 +10,7 @@ use crate::entities::dates;
 use crate::error::{ApiError, ApiResult};
 use gaggle_client::ClientError;
 use gaggle_client::v2::Client;
-use gaggle_client::v2::entrance::{IpBlock, IpSeverity};
+use gaggle_client::v2::sign_up_guards::{IpBlock, IpSeverity};
 
 /// The blocks as they were last read.
 #[derive(Default)]

@@ -12,7 +12,7 @@ use super::state::Gateway;
 use crate::error::{ApiError, ApiResult};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_client::Barrier;
-use gaggle_client::v2::entrance::Decision;
+use gaggle_client::v2::sign_up_guards::Decision;
 use gaggle_client::v2::{Client, reads};
 
 /// What an applicant is told.
@@ -48,7 +48,7 @@ impl Gateway {
             if let Ok(Some(_)) = client.read(reads::auth::sign_up(UserId::of(&key))).await {
                 return Err(ApiError::new(StatusCode::FORBIDDEN, PENDING).with_reason("sign_up_pending"));
             }
-            if let Ok(Some(Decision::Rejected)) = client.read(reads::entrance::decision(UserId::of(&key))).await {
+            if let Ok(Some(Decision::Rejected)) = client.read(reads::sign_up_guards::decision(UserId::of(&key))).await {
                 return Err(ApiError::new(StatusCode::UNAUTHORIZED, DECLINED).with_reason("sign_up_declined"));
             }
             if is_revoked(&client, key).await {

@@ -17,7 +17,7 @@ use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::users::access::{EmailAddress, Mailbox, Security};
-use gaggle_protocol::model::users::entrance::AddressHolder;
+use gaggle_protocol::model::users::sign_up_guards::AddressHolder;
 
 /// The most accounts that are found for one address. A family may share one.
 const MAILBOXES_MAX: usize = 5;

@@ -9,8 +9,8 @@ use gaggle_protocol::model::job::{Letter, Task};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::users::auto_delete::Exception::{Bookmarked, Direct, Liked, Media, Pinned, Polls};
 use gaggle_protocol::model::users::auto_delete::Policy;
-use gaggle_protocol::model::users::entrance::{Applicant, EmailBlock, IpBlock, IpSeverity};
-use gaggle_protocol::reads::{auto_delete, entrance};
+use gaggle_protocol::model::users::sign_up_guards::{Applicant, EmailBlock, IpBlock, IpSeverity};
+use gaggle_protocol::reads::{auto_delete, sign_up_guards};
 
 #[test]
 fn the_entrance_has_its_golden_bytes() {
@@ -33,12 +33,12 @@ fn the_entrance_has_its_golden_bytes() {
         ("Task.Letter.Decision", Value::of(&Task::Letter(user, at, Letter::Decision))),
         ("Task.Letter.AddressChanged", Value::of(&Task::Letter(user, at, Letter::AddressChanged))),
         ("Task.AutoDelete", Value::of(&Task::AutoDelete(user, at, Hlc(6)))),
-        ("Query.Addresses", Value::of(&entrance::addresses(vec![user], now).query)),
-        ("Query.Holders", Value::of(&entrance::holders("a@b").query)),
-        ("Query.Decision", Value::of(&entrance::decision(user).query)),
-        ("Query.MustConfirm", Value::of(&entrance::must_confirm(user).query)),
-        ("Query.NewAddress", Value::of(&entrance::new_address(user).query)),
-        ("Query.Replaced", Value::of(&entrance::replaced_address(user, at).query)),
+        ("Query.Addresses", Value::of(&sign_up_guards::addresses(vec![user], now).query)),
+        ("Query.Holders", Value::of(&sign_up_guards::holders("a@b").query)),
+        ("Query.Decision", Value::of(&sign_up_guards::decision(user).query)),
+        ("Query.MustConfirm", Value::of(&sign_up_guards::must_confirm(user).query)),
+        ("Query.NewAddress", Value::of(&sign_up_guards::new_address(user).query)),
+        ("Query.Replaced", Value::of(&sign_up_guards::replaced_address(user, at).query)),
         ("Query.Clocks", Value::of(&auto_delete::clocks(Some(user)).query)),
         ("Query.Expired", Value::of(&auto_delete::expired(user, at, now).query)),
     ];

@@ -2,8 +2,8 @@
 
 use super::query::{AdminQuery, ListPart, PostsQuery, Query, Timeline};
 use super::standing_query::StandingQuery;
-use crate::model::users::entrance::EntranceQuery;
 use crate::model::users::personal::PersonalQuery;
+use crate::model::users::sign_up_guards::EntranceQuery;
 use gaggle_base::limits;
 
 impl Query {

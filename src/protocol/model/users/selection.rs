@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::Deserialize;
 
 use super::admin::AccountFilter;
-use super::entrance::{Addresses, IpRange};
+use super::sign_up_guards::{Addresses, IpRange};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 

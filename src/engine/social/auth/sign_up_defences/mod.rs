@@ -18,7 +18,9 @@ use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::access::{EmailAddress, SignUp};
-use gaggle_protocol::model::users::entrance::{Addresses, Applicant, Decision, EmailBlock, EntranceQuery, IpBlock};
+use gaggle_protocol::model::users::sign_up_guards::{
+    Addresses, Applicant, Decision, EmailBlock, EntranceQuery, IpBlock,
+};
 use gaggle_protocol::order::Timestamp;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[

@@ -17,7 +17,7 @@ use gaggle_base::convert::address_spellings;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, micros};
 use gaggle_client::ClientError;
-use gaggle_client::v2::entrance::{AddressHolder, EmailBlock, IpSeverity};
+use gaggle_client::v2::sign_up_guards::{AddressHolder, EmailBlock, IpSeverity};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Value, operator_id, reads};
 use gaggle_federation::discovery::parse_domain;
 
@@ -105,7 +105,7 @@ async fn check_unused(gateway: &Gateway, user: UserId, address: &str, reservatio
         return Ok(());
     }
     let client = gateway.client();
-    let holders = client.read(reads::entrance::holders(address)).await?;
+    let holders = client.read(reads::sign_up_guards::holders(address)).await?;
     let now = client.cluster_time();
     let holds = |one: &AddressHolder| one.is_confirmed || now.0.saturating_sub(one.since.0) < micros(reservation);
     if holders.iter().any(|one| one.user != user && holds(one)) { Err(address_in_use()) } else { Ok(()) }

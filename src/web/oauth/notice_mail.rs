@@ -7,8 +7,8 @@ use crate::retry::Retry;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::entrance::Decision;
 use gaggle_client::v2::reads;
+use gaggle_client::v2::sign_up_guards::Decision;
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_protocol::model::job::Letter;
 
@@ -18,9 +18,9 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
     match letter {
         Letter::Text(subject, body) => send_now(gateway, id, user, subject, body.clone()).await,
         Letter::Decision => {
-            let sign_up = client.read(reads::entrance::decided_sign_up(user, cause)).await?;
+            let sign_up = client.read(reads::sign_up_guards::decided_sign_up(user, cause)).await?;
             let Some((to, name)) = sign_up.and_then(|found| Some((found.email?, found.name))) else { return Ok(()) };
-            let (subject, body) = match client.read(reads::entrance::decision(user)).await? {
+            let (subject, body) = match client.read(reads::sign_up_guards::decision(user)).await? {
                 Some(Decision::Approved) => {
                     ("Your sign-up was approved", format!("Your sign-up as @{name} was approved. You can log in now."))
                 }
@@ -33,7 +33,9 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
             send(gateway, id, user, &to, subject, &body).await
         }
         Letter::AddressChanged => {
-            let Some(old) = client.read(reads::entrance::replaced_address(user, cause)).await? else { return Ok(()) };
+            let Some(old) = client.read(reads::sign_up_guards::replaced_address(user, cause)).await? else {
+                return Ok(());
+            };
             let account = match client.read(reads::admin::account(format!("~{user}"))).await {
                 Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownUser => return Ok(()),
                 account => account?.profile,
@@ -51,7 +53,7 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
 /// Sends a message to an account's confirmed address, if it has one. `id` is the key of the job, and identifies the message.
 pub async fn send_now(gateway: &Gateway, id: UserId, user: UserId, subject: &str, body: String) -> Result<(), Retry> {
     let client = gateway.client();
-    let addresses = client.read(reads::entrance::addresses(vec![user], client.cluster_time())).await?.pop();
+    let addresses = client.read(reads::sign_up_guards::addresses(vec![user], client.cluster_time())).await?.pop();
     match addresses.filter(|found| found.is_confirmed).and_then(|found| found.email) {
         Some(to) => send(gateway, id, user, &to, subject, &body).await,
         None => Ok(()),

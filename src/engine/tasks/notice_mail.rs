@@ -13,7 +13,7 @@ use gaggle_protocol::model::job::{Job, Letter, Task};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::users::access::{EmailAddress, SignUp};
-use gaggle_protocol::model::users::entrance::Decision;
+use gaggle_protocol::model::users::sign_up_guards::Decision;
 
 /// How long the e-mail about a rejection waits if staff can still undo that, because it has left the password.
 const UNDO_WAIT: Duration = Duration::from_mins(10);

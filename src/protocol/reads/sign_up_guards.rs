@@ -4,7 +4,7 @@ use super::read::{Read, decoder};
 use crate::model::collection::Collection;
 use crate::model::requests::query::Query;
 use crate::model::users::access::{EmailAddress, SignUp};
-use crate::model::users::entrance::{AddressHolder, Addresses, Decision, EntranceQuery};
+use crate::model::users::sign_up_guards::{AddressHolder, Addresses, Decision, EntranceQuery};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 

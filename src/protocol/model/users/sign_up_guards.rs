@@ -162,7 +162,7 @@ pub struct AddressHolder {
     pub since: Wall,
 }
 
-/// A read that a gateway sends for itself. [`crate::reads::entrance`] describes each.
+/// A read that a gateway sends for itself. [`crate::reads::sign_up_guards`] describes each.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum EntranceQuery {
