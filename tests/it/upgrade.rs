@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rustix::process::Signal;
+use serde_json::Value;
 use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -52,6 +53,17 @@ struct AppLoad {
     task: JoinHandle<()>,
 }
 
+/// Does and undoes what a new gateway must send to an old primary in steps.
+fn boost_and_block(app: &App, status: &Value) {
+    let other = app.get("/api/v1/accounts/lookup?acct=writer");
+    for (path, action) in [("statuses", &status["id"], "reblog"), ("accounts", &other["id"], "block")]
+        .map(|(kind, id, action)| (format!("/api/v1/{kind}/{}", text(id)), action))
+    {
+        app.call("POST", &format!("{path}/{action}"), "", &Value::Null);
+        app.call("POST", &format!("{path}/un{action}"), "", &Value::Null);
+    }
+}
+
 impl AppLoad {
     /// Registers an account at the gateway with this index, and starts posting there.
     fn start(cluster: &Cluster, gateway: usize) -> Self {
@@ -67,6 +79,7 @@ impl AppLoad {
             while !stopped.is_cancelled() {
                 let status = poster.post(&format!("number {}", count.load(Ordering::Relaxed)));
                 assert_eq!(poster.get("/api/v1/timelines/home?limit=1")[0]["id"], status["id"]);
+                boost_and_block(&poster, &status);
                 count.fetch_add(1, Ordering::Relaxed);
                 std::thread::sleep(LOOK);
             }
@@ -114,6 +127,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
         people.push(User::login(&cluster, &format!("poster-{number}")).await);
     }
     read(&cluster, "login writer", &[]).await;
+    read(&cluster, "post hello --ack all", &[]).await;
     let posting = Posting::start(people);
     let apps: Vec<AppLoad> = (0..3).map(|gateway| AppLoad::start(&cluster, gateway)).collect();
     let mut programs: BTreeMap<&str, Vec<String>> = PROCESSES.into_iter().map(|id| (id, old.clone())).collect();
@@ -146,7 +160,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     cluster.wait("every host speaks the newest version", all).await;
     posting.wait_for_posts(2 * PEOPLE).await;
     once_upgraded(&cluster, &NARROW_POST).await;
-    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["narrow"]]));
+    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["hello"], ["narrow"]]));
     for app in apps {
         app.wait_for_posts(2).await;
         app.finish().await;

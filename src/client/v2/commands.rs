@@ -1,6 +1,6 @@
 //! Commands: compound requests that take one call and one transaction.
 
-use super::unchanged;
+use super::planning;
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::error::ErrorCode;
@@ -32,8 +32,13 @@ impl Client {
         };
         match self.call(body, self.deadline(), take).await {
             Err(ClientError::Refused(error)) if matches!(error.code, ErrorCode::OverBudget | ErrorCode::DiskFull) => {
-                let unchanged = Box::pin(unchanged::outcome(self, &id, &action)).await;
+                let unchanged = Box::pin(planning::outcome_if_unchanged(self, &id, &action)).await;
                 Ok((None, unchanged.ok_or(error)?))
+            }
+            Err(ClientError::Refused(error))
+                if error.code == ErrorCode::NeedsUpgrade && matches!(action, Action::Boost(..) | Action::Block(_)) =>
+            {
+                Box::pin(planning::perform_in_steps(self, id, &action, ack)).await
             }
             result => result,
         }

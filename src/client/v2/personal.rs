@@ -68,6 +68,7 @@ impl Client {
         self.set_members(list, &[account], Value::On).await
     }
 
+    /// Removes an account from a list.
     pub async fn remove_from_list(&self, list: u64, account: UserId) -> Result<(), ClientError> {
         self.set_members(list, &[account], Value::Off).await
     }

@@ -156,7 +156,7 @@ impl RequestBody {
     /// The shortest query, which clients send to check that a server responds.
     pub const PROBE: Self = Self::Query(Query::WhoAmI);
 
-    /// The wire version that a connection needs for it.
+    /// The wire version that a primary needs to serve it as this build does. Clients of the last release send blocks too.
     pub fn since(&self) -> u16 {
         match self.action() {
             Some(Action::Boost(..) | Action::Share(..) | Action::Block(_)) => capability::ONE_AUDIENCE,

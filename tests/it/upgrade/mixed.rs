@@ -99,7 +99,17 @@ async fn converse(cluster: &Cluster) {
             assert_eq!(read(cluster, &command, keys).await, *expected, "this version: {command}");
         }
     }
+    cross_over(cluster).await;
     cluster.wait("converged", |status| status.is_healthy() && status.is_converged()).await;
+}
+
+/// Each program boosts and blocks at the other one's host. These commands differ between the versions.
+async fn cross_over(cluster: &Cluster) {
+    read(cluster, "boost ann/a3 --as bob --via lenss3", &[]).await;
+    read(cluster, "block ann --as bob --via lenss3", &[]).await;
+    assert_eq!(read(cluster, "list --as bob --via lenss3", &["joined", "joined_by"]).await, json!([[[], []]]));
+    old_read(cluster, "boost ann/a3 --as ann --via lenss4", &[]).await;
+    old_read(cluster, "block bob --as ann --via lenss4", &[]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

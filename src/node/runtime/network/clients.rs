@@ -43,11 +43,10 @@ pub(crate) async fn serve(shared: &Arc<Shared>, link: &Link) {
 /// Why a connection is closed: a code, and a readable explanation.
 type Ended = (CloseCode, String);
 
-/// A client, the wire version that its connection uses, and what it may do.
+/// A client, and what it may do.
 #[derive(Debug, Clone, Copy)]
 struct Caller {
     client: ClientId,
-    version: u16,
     rank: Rank,
 }
 
@@ -94,8 +93,8 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
         return end(CloseCode::Goodbye);
     }
     let ended = tokio::select! {
-        ended = read_requests(shared, Caller { client, version, rank }, reader) => ended,
-        code = accept_feeds(shared, Caller { client, version, rank }, link) => end(code),
+        ended = read_requests(shared, client, reader) => ended,
+        code = accept_feeds(shared, Caller { client, rank }, link) => end(code),
         written = writer.run() => match written {
             // The driver has ended the connection, and all frames are written. Give them time to arrive.
             Ok(()) => {
@@ -114,14 +113,10 @@ async fn serve_requests(shared: &Arc<Shared>, link: &Link) -> Ended {
     ended
 }
 
-async fn read_requests(
-    shared: &Shared,
-    Caller { client, version, .. }: Caller,
-    mut reader: FrameReader<impl AsyncRead + Unpin>,
-) -> Ended {
+async fn read_requests(shared: &Shared, client: ClientId, mut reader: FrameReader<impl AsyncRead + Unpin>) -> Ended {
     let permits = Arc::new(Semaphore::new(limits::CLIENT_INPUTS_WAITING_MAX));
     loop {
-        let (mut request, terms) = match reader.read_with(ClientFrame::decode, || ()).await {
+        let (request, terms) = match reader.read_with(ClientFrame::decode, || ()).await {
             Ok(Some(ClientFrame::Request(request))) => (request, None),
             Ok(Some(ClientFrame::Act(request, terms))) => (request, Some(terms)),
             Ok(Some(
@@ -137,9 +132,6 @@ async fn read_requests(
             Ok(None) => std::future::pending().await,
             Err(ReadError::Truncated | ReadError::Closed(_) | ReadError::Timeout(_)) => return end(CloseCode::Goodbye),
         };
-        if version < request.body.since() {
-            request.body = RequestBody::Unsupported;
-        }
         let Ok(permit) = Arc::clone(&permits).acquire_owned().await else { return end(CloseCode::Goodbye) };
         if shared.client_events.send(Event::Request { client, request, terms, permit }).await.is_err() {
             return end(CloseCode::Goodbye);
@@ -176,7 +168,7 @@ async fn accept_feeds(shared: &Arc<Shared>, caller: Caller, link: &Link) -> Clos
 /// Serves one live feed until it ends.
 async fn serve_feed(
     shared: &Shared,
-    Caller { client, rank, .. }: Caller,
+    Caller { client, rank }: Caller,
     multiplexer: &Multiplexer,
     permit: Option<OwnedSemaphorePermit>,
     mut send: SendStream,

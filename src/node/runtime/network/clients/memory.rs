@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, DuplexStream, split};
 use tokio::sync::mpsc;
 
-use super::{Caller, ClientFrame, FEED_FRAMES_WAITING_MAX, read_requests, write_feed};
+use super::{ClientFrame, FEED_FRAMES_WAITING_MAX, read_requests, write_feed};
 use crate::runtime::event::Event;
 use crate::runtime::multiplex::FeedSink;
 use crate::runtime::network::shared::Shared;
@@ -42,7 +42,7 @@ async fn serve(shared: Arc<Shared>, MemoryConnection { key, requests, mut stream
         }
     };
     tokio::select! {
-        _ = read_requests(&shared, Caller { client, version, rank }, reader) => {}
+        _ = read_requests(&shared, client, reader) => {}
         _ = writer.run() => {}
         () = accept_streams => {}
     }
