@@ -45,16 +45,18 @@ const USED: [&str; 18] = [
 fn variables(text: &str) -> Result<BTreeMap<String, String>, String> {
     let mut found = BTreeMap::new();
     for (number, line) in (1..).zip(text.lines()) {
-        let name = line.trim().trim_start_matches("export ").split('=').next().unwrap_or_default().trim();
+        let Some((name, written)) = line.split_once('=') else { continue };
+        let name = name.trim().trim_start_matches("export ").trim();
         if !USED.contains(&name) {
             continue;
         }
 
-        // The parser would replace `$NAME` from this program's environment instead of Mastodon's.
-        let expands = line.contains('$') && !line.contains('\'');
+        // The parser would take `$NAME` from this program's environment. And in `true#x`, only Mastodon sees a comment.
+        let written = written.split(" #").next().unwrap_or_default().trim();
+        let is_ambiguous = !written.starts_with('\'') && written.contains(['$', '#']);
         match dotenvy::from_read_iter(line.as_bytes()).next() {
-            Some(Ok((name, value))) if !expands => found.insert(name, value),
-            _ => return Err(format!("line {number}: write the whole value of {name} in single quotes")),
+            Some(Ok((name, value))) if !is_ambiguous => found.insert(name, value),
+            _ => return Err(format!("line {number}: write the value of {name} in full, and in single quotes")),
         };
     }
     found.retain(|_, value| !value.is_empty());
@@ -116,10 +118,10 @@ mod tests {
 
     #[test]
     fn a_variable_may_be_exported_quoted_and_commented() {
-        for line in ["WEB_DOMAIN=b=", " export WEB_DOMAIN = b= # c", "WEB_DOMAIN=\"b=\" # c", "WEB_DOMAIN='b='\r"] {
+        for line in ["WEB_DOMAIN=b=", " export WEB_DOMAIN = b= # $5", "WEB_DOMAIN=\"b=\" # c", "WEB_DOMAIN='b='\r"] {
             assert_eq!(variables(line), Ok([("WEB_DOMAIN".to_owned(), "b=".to_owned())].into()), "{line}");
         }
-        assert_eq!(variables("# WEB_DOMAIN=b\n\nWEB_DOMAIN=\n"), Ok(BTreeMap::new()));
+        assert_eq!(variables("# WEB_DOMAIN=b\n\nWEB_DOMAIN=\nLOCAL_DOMAIN\n"), Ok(BTreeMap::new()));
     }
 
     #[test]
@@ -127,9 +129,9 @@ mod tests {
         let text = "SMTP_FROM_ADDRESS=Ann's site <a@b.example>\nLIMITED_FEDERATION_MODE=true\n";
         assert_eq!(variables(text).unwrap()["LIMITED_FEDERATION_MODE"], "true");
 
-        for value in ["top secret", "$SECRET", "\"secret"] {
+        for value in ["top secret", "$SECRET", "\"secret", "true#secret"] {
             let error = variables(&format!("A=1\nVAPID_PRIVATE_KEY={value}")).unwrap_err();
-            assert_eq!(error, "line 2: write the whole value of VAPID_PRIVATE_KEY in single quotes");
+            assert_eq!(error, "line 2: write the value of VAPID_PRIVATE_KEY in full, and in single quotes");
         }
         assert_eq!(variables("VAPID_PRIVATE_KEY='a $b'").unwrap()["VAPID_PRIVATE_KEY"], "a $b");
     }
