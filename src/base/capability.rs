@@ -16,3 +16,5 @@ pub const ENDED_RECORDS: u16 = 18;
 pub const SEARCHED_LINKS: u16 = 18;
 /// A remote poll can end early, and a job can fetch a remote account again.
 pub const LATE_UPDATES: u16 = 18;
+/// A duration in a setting may have several parts, and more units.
+pub const DURATIONS: u16 = 18;

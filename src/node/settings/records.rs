@@ -18,6 +18,11 @@ pub async fn fetch(client: &Client) -> Result<Vec<Setting>, ClientError> {
 /// Stores a change in one transaction, with an entry in the audit log. `by` is an admin, or `None` for an operator.
 pub async fn store(operator: &Client, settings: &[Setting], by: Option<UserId>) -> Result<(), ClientError> {
     let keys: Vec<&str> = settings.iter().map(|setting| setting.key.as_str()).collect();
+    // The last release ignores a whole table if it cannot read a duration in it, such as `1h 30m`.
+    if keys.iter().any(|key| matches!(*key, "alerts.after" | "federation.post_max_age")) {
+        operator.require(gaggle_base::capability::DURATIONS).await?;
+    }
+
     let event = Event { by, ..Event::new("change_setting").detail(keys.join(", ")) };
     let write = |setting: &Setting| {
         Operation::set(Collection::ClusterSetting, RecordKey::Id(key_of(&setting.key)), Value::of(setting))
