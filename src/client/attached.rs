@@ -7,6 +7,7 @@ use gaggle_protocol::model::requests::accounts::Accounts;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::wire::client::Response;
 
+/// The accounts that the responses have brought so far.
 #[derive(Debug, Default)]
 pub struct Attached(Mutex<Vec<Accounts>>);
 

@@ -38,15 +38,23 @@ pub enum Standby {
 /// The options of [`Client::connect`](crate::v2::Client::connect). Only the servers are required.
 #[derive(Debug, Clone)]
 pub struct ClientOptions {
+    /// The processes to ask for an assignment, in order.
     pub servers: Vec<ServerAddr>,
+    /// The user's key; `None` for an anonymous client.
     pub identity: Option<Identity>,
+    /// The process to ask first.
     pub director: Option<ProcessId>,
+    /// The host to use instead of the assigned one.
     pub via: Option<HostId>,
     pub(crate) near: Option<HostId>,
+    /// What the session has already seen.
     pub token: SessionToken,
+    /// How long a call may take.
     pub timeout: Duration,
     pub(crate) standby: Standby,
+    /// A socket that is shared with other clients.
     pub endpoint: Option<ClientEndpoint>,
+    /// The topology file that the servers come from.
     pub topology: Option<PathBuf>,
     /// A server that is reached without QUIC.
     pub backend: Option<MemoryBackend>,

@@ -77,7 +77,7 @@ impl Status {
         let mut is_federating = false;
         let mut outbox = 0;
         let mut delayed = 0;
-        // A cluster without a pinned URL may be too old for these queries.
+        // A cluster without a pinned URL has never federated.
         if pinned_url.is_some() {
             is_federating =
                 client.account_record(operator_id(), Collection::Federating, RecordKey::Own).await? == Value::On;

@@ -142,7 +142,7 @@ struct RawPosts {
 
 impl RawPosts {
     fn engine_settings(&self, source: &Source<'_>) -> Result<EngineSettings, TopologyError> {
-        // Released programs rely on the defaults, so a limit can only be raised.
+        // Programs rely on the defaults, so a limit can only be raised.
         let raised = |key: &str, value: Option<&Spanned<usize>>, default: usize, max: usize| match value {
             Some(value) if !(default..=max).contains(value.get_ref()) => {
                 Err(source.error(value.span(), format!("{key} must be a number from {default} to {max}")))
@@ -186,7 +186,7 @@ struct RawProcess {
     metrics: Option<Spanned<String>>,
 }
 
-/// Reads `90d`, `90 days`, `36h` or `36 hours`.
+/// Reads `90d`, `90 days`, `36h` or `36 hours`. Older posts are deleted, so `6m`, which may mean months, is no duration here.
 fn age(text: &str) -> Option<Duration> {
     let (number, unit) = text.split_at(text.find(|char: char| !char.is_ascii_digit())?);
     let hour = 3_600;

@@ -53,7 +53,7 @@ enum Mutant {
     RemovesAfterRejection,
     /// An isolated gateway does not wait.
     NoWait,
-    /// Nothing is withdrawn, as before cluster version 10.
+    /// A publication is an ordinary post, which nothing withdraws.
     NoWithdrawal,
 }
 
@@ -95,11 +95,6 @@ struct World {
     is_hasty: bool,
     random: ChaCha8Rng,
     mutant: Option<Mutant>,
-}
-
-/// Whether a run stays at cluster version 9, which withdraws nothing.
-fn is_old(seed: u64) -> bool {
-    seed % 3 == 2
 }
 
 fn owner() -> UserId {
@@ -160,8 +155,6 @@ impl World {
         for host in 0..HOSTS {
             let incarnation = 16 + u32::try_from(host).unwrap();
             world.write(host, Write::SetOrigin(Origin { host: format!("h{host}").parse().unwrap(), incarnation }));
-            let version = if is_old(seed) || mutant == Some(Mutant::NoWithdrawal) { 9 } else { 10 };
-            world.write(host, Write::RaiseVersion(version));
         }
         world.request(0, KEY, None, Operation::register("ann".parse().unwrap())).unwrap();
         world.converge();
@@ -276,9 +269,12 @@ impl World {
     fn advance(&mut self, host: usize) {
         match self.hosts[host].steps.pop_front() {
             Some(Step::Publish(key, post)) => {
-                let id =
-                    (self.mutant != Some(Mutant::FreshRequestIds)).then(|| Task::Publish(owner(), key).request_id());
-                let result = self.request(host, job_key(owner()), id, Operation::Post(*post));
+                let (author, id) = match self.mutant {
+                    Some(Mutant::FreshRequestIds) => (job_key(owner()), None),
+                    Some(Mutant::NoWithdrawal) => (KEY, Some(key.to_string().parse().unwrap())),
+                    _ => (job_key(owner()), Some(Task::Publish(owner(), key).request_id())),
+                };
+                let result = self.request(host, author, id, Operation::Post(*post));
                 assert!(result.as_ref().err().is_none_or(|error| error.code == ErrorCode::NotJoined), "{result:?}");
                 if result.is_ok() || self.mutant == Some(Mutant::RemovesAfterRejection) {
                     self.hosts[host].steps.push_back(Step::Remove(key));
@@ -389,9 +385,7 @@ fn simulate(seed: u64, mutant: Option<Mutant>) -> Result<usize, String> {
         world.crash(host);
         world.settle()?;
     }
-    if !is_old(seed) {
-        world.check_revoked()?;
-    }
+    world.check_revoked()?;
     let digest = |host: &Host| service::store_state(&host.rows).digest;
     assert!(world.hosts.iter().all(|host| digest(host) == digest(&world.hosts[0])), "seed {seed}: the hosts differ");
     Ok(world.intents.iter().filter(|intent| intent.entries.len() > 1).count())
@@ -415,9 +409,7 @@ fn the_simulation_catches_its_mutants() {
         Mutant::NoWait,
         Mutant::NoWithdrawal,
     ] {
-        // Since version 10, admission stops most wrong removals.
-        let mut seeds = (0..1_500).filter(|seed| is_old(*seed) == (mutant == Mutant::RemovesAfterRejection));
-        let caught = seeds.find(|seed| simulate(*seed, Some(mutant)).is_err());
+        let caught = (0..1_500).find(|seed| simulate(*seed, Some(mutant)).is_err());
         println!("{mutant:?}: seed {caught:?}");
         assert!(caught.is_some(), "{mutant:?} survives");
     }

@@ -21,7 +21,7 @@ use crate::replica::commit::{Commit, Fenced, Finished};
 use crate::replica::fork::Gained;
 use crate::replica::log::EntryBatch;
 use crate::replica::meta::{self, StoreState, WriterMark};
-use crate::replica::rows::{Limited, Rows, RowsMut};
+use crate::replica::rows::{Limited, RowsMut};
 use crate::replica::snapshot::{ChunkError, Part};
 use crate::replica::trim::RetentionLimits;
 use crate::social::admin::sanctions;

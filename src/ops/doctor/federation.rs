@@ -50,7 +50,7 @@ pub(super) async fn check(file: &TopologyFile) -> Vec<Finding> {
             findings.extend(check_handles(config, &site).await);
         }
         Ok(None) => {
-            let hint = "a gateway does that once most hosts are up and all are upgraded; see `gaggle status`";
+            let hint = "a gateway does that once most hosts are up; see `gaggle status`";
             findings.push(bad(CHECK, "the site has not created its key yet", hint));
         }
         // The other checks report why.

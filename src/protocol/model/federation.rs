@@ -537,9 +537,6 @@ pub enum FederationQuery {
     /// The same for those that some servers did not take at once.
     #[n(4)]
     Delayed(#[n(0)] Option<UserId>),
-    /// The inboxes that may get an activity now, for the followers after an id: `Page<String>`.
-    #[n(5)]
-    Inboxes(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
     /// The URI of each of up to 100 accounts and federated posts: `Vec<Option<String>>`.
     #[n(6)]
     Uris(#[n(0)] Vec<Object>),
@@ -575,7 +572,7 @@ pub enum FederationQuery {
     /// Whether this host has a federated or deleted post, and this account may know of it: `bool`.
     #[n(14)]
     KnowsPost(#[n(0)] UserId, #[n(1)] PostId),
-    /// Like `Inboxes`, with those that wait for the end of a block: `Page<Recipient>`.
+    /// The inboxes that get an activity now or after a block, for the followers after an id: `Page<Recipient>`.
     #[n(20)]
     Recipients(#[n(0)] Box<Outgoing>, #[n(1)] Option<UserId>),
     /// What must be sent now in place of a queued activity: `Vec<Activity>`.

@@ -1,7 +1,7 @@
 //! Turns a command into the operations that it stands for.
 //!
-//! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and in a client that checks
-//! whether a command would change anything. Each step then passes the ordinary admission.
+//! Planning reads only through [`Facts`], so the same rules run in a primary's transaction and in a client whose primary
+//! cannot plan a command. Each step then passes the ordinary admission.
 //!
 //! The main step has the request's id. Every other step's id derives from that and from the key that it writes. A retry
 //! at any host therefore finds the stored steps, and adds the rest. It does not complete a block or a scheduled post

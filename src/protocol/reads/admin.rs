@@ -33,11 +33,6 @@ pub fn suspended() -> Read<Vec<String>> {
     Read::new(Query::related(Related::Of(None, Collection::Suspend), u32::MAX), decoder!(Names { names, .. } => names))
 }
 
-/// One page of reports, without their evidence.
-pub fn reports(filter: ReportFilter, range: TimeRange) -> Read<Listing<ReportView>> {
-    Read::tagged(Query::Admin(AdminQuery::Reports(filter, range)))
-}
-
 /// One page of reports, with the evidence that has not expired at a time.
 pub fn reports_at(filter: ReportFilter, range: TimeRange, now: Wall) -> Read<Listing<ReportView>> {
     Read::tagged(Query::Admin(AdminQuery::ReportsAt(filter, range, now)))

@@ -46,12 +46,7 @@ pub fn delayed(after: Option<UserId>) -> Read<Queue> {
     Read::tagged(Query::Federation(FederationQuery::Delayed(after)))
 }
 
-/// The inboxes that may get an activity now, for the accounts after an id.
-pub fn inboxes(outgoing: Box<Outgoing>, after: Option<UserId>) -> Read<Page<String>> {
-    Read::tagged(Query::Federation(FederationQuery::Inboxes(outgoing, after)))
-}
-
-/// [`inboxes`], with those that wait for the end of a block.
+/// The inboxes that get an activity now or when the block of their domain ends, for the accounts after an id.
 pub fn recipients(outgoing: Box<Outgoing>, after: Option<UserId>) -> Read<Page<Recipient>> {
     Read::tagged(Query::Federation(FederationQuery::Recipients(outgoing, after)))
 }

@@ -50,8 +50,7 @@ pub(super) async fn check_cluster(
 
     let identity = tokio::time::timeout(IDENTITY_WAIT, identity(client)).await;
     let identity = identity.map_err(|_| {
-        Error::failed("this cluster has not begun to federate, or has a host with an earlier release")
-            .hint("see `gaggle status` and `gaggle doctor`")
+        Error::failed("this cluster has not begun to federate").hint("see `gaggle status` and `gaggle doctor`")
     })??;
     if identity.url != *url {
         return Err(Error::invalid(format!("the former server is {url}, but this cluster is {}", identity.url))

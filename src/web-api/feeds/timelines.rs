@@ -62,7 +62,7 @@ impl PublicFilter {
 
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
     caller.check_timelines().await?;
-    // A cluster that does not federate may be too old for the other two, and has few remote posts or none.
+    // A cluster that does not federate has few remote posts or none.
     let timeline = match (filter.timeline(), Site::of(&caller.gateway)) {
         (timeline, Some(_)) => timeline,
         (Timeline::Remote, None) => return Ok(empty_list()),

@@ -60,10 +60,6 @@ async fn mute_thread(User(caller): User, Path(id): Path<String>, value: Value) -
         caller.client.write_in_batches(chain.into_iter().map(set).collect()).await?;
         return updated(&caller, &post).await;
     }
-    if chain.is_empty() {
-        // The cluster is too old, and rejects the write.
-        chain.push(post.post_id());
-    }
     while let Some(id) = chain.pop() {
         match toggle(&caller.client, set(id)).await {
             Ok(_) => break,

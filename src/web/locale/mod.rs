@@ -1,6 +1,6 @@
 //! Translates the errors, pages and e-mails that members read. The web UI translates its own texts.
 //!
-//! A primary rejects a sign-up with `the name ann is reserved: choose another name`. Released programs read that text, so it
+//! A primary rejects a sign-up with `the name ann is reserved: choose another name`. Programs may read that text, so it
 //! cannot become a code. Instead, each catalogue here has the key `the name {name} is reserved: choose another name`, which
 //! [`Locale::translate`] matches. A text that matches no key stays English. A language model made the translations.
 

@@ -114,7 +114,7 @@ fn report(world: &mut World, community: &mut Community) -> Vec<String> {
         flag["content"] = comment.into();
         assert_eq!(deliver(world, &users[BOB], &flag), 202);
         let newest = TimeRange { limit: 1, ..TimeRange::default() };
-        let read = reads::admin::reports(ReportFilter::default(), newest);
+        let read = reads::admin::reports_at(ReportFilter::default(), newest, gaggle_base::time::Wall(0));
         let report = world.at(0, async move |client| client.read(read).await).found.remove(0).1.report;
         (report.comment, report.posts.len())
     };

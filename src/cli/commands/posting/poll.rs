@@ -37,8 +37,7 @@ pub(crate) struct NewPoll {
 }
 
 fn seconds(text: &str) -> Result<u32, &'static str> {
-    let span = text.parse::<jiff::Span>().ok();
-    let duration = span.and_then(|span| span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok());
+    let duration = gaggle_base::convert::duration(text);
     duration.and_then(|duration| u32::try_from(duration.as_secs()).ok()).ok_or("expected a time such as 30m, 6h or 7d")
 }
 

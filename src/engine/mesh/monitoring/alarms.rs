@@ -344,7 +344,7 @@ fn date_alarm(hosts: &[HostView], statuses: &[HostStatus]) -> Option<String> {
 
     if days >= DATE_OFF_DAYS && credible * 2 <= statuses.len().max(hosts.len()) {
         Some(format!(
-            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. Dates are corrected once all hosts are upgraded and most are reachable"
+            "new posts may be dated {by} days ahead of most clocks: {next}. If all are correct, one was wrong earlier. Dates are corrected once most hosts are reachable"
         ))
     } else if days <= -DATE_OFF_DAYS {
         Some(format!(

@@ -7,7 +7,7 @@
 //! because it is rolled back with the disk. An origin is free until its first entry, and then stays in every vector.
 //! So a host with many returns to a retired one, if all peers confirm its end before that entry.
 //!
-//! An origin cannot be dropped: released clients keep every origin that they have seen, and decode at most 1,024.
+//! An origin cannot be dropped: clients keep every origin that they have seen, and decode at most 1,024.
 //!
 //! | origins | what a host does |
 //! |---|---|

@@ -330,7 +330,9 @@ impl Host {
     }
 
     pub(crate) fn inboxes(&self, outgoing: &Outgoing) -> Vec<String> {
-        self.federation::<Page<_>>(FederationQuery::Inboxes(Box::new(outgoing.clone()), None)).items
+        let all: Page<gaggle_protocol::model::delivery::Recipient> =
+            self.federation(FederationQuery::Recipients(Box::new(outgoing.clone()), None));
+        all.items.into_iter().filter(|one| one.blocked.is_none()).map(|one| one.inbox).collect()
     }
 
     /// Empties the outbox, and returns each activity with the inboxes that get it.

@@ -78,7 +78,8 @@ fn queries(host: &Host, leaf: &PostId) -> Vec<(UserId, Query)> {
         of_staff.push(Query::Admin(AdminQuery::Selected(Box::new(selection), range)));
     }
     let deletion = host.outbox().into_iter().find(|(_, one)| one.activity == Activity::DeleteAccount).unwrap().1;
-    let federation = [FederationQuery::Move(EVE.id(), FAY.id(), None), FederationQuery::Inboxes(deletion.into(), None)];
+    let federation =
+        [FederationQuery::Move(EVE.id(), FAY.id(), None), FederationQuery::Recipients(deletion.into(), None)];
     of_staff.extend(federation.map(Query::Federation));
     let pages = pages.into_iter().map(|page| (user(ANN), Query::Posts(page)));
     pages.chain(of_staff.into_iter().map(|query| (operator_id(), query))).collect()

@@ -44,11 +44,8 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
             Value::of(&annotate(view.rows, account.ok_or_else(|| names::unknown(name))?))
         }
         AdminQuery::Accounts(filter, range) => Value::of(&annotate(view.rows, accounts::list(view, filter, *range))),
-        AdminQuery::Reports(filter, range) => {
-            Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, None))))
-        }
         AdminQuery::ReportsAt(filter, range, now) => {
-            Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, Some(*now)))))
+            Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, *now))))
         }
         AdminQuery::Log(range) => Value::of(&log(view, *range)),
         AdminQuery::Removed(moderator, range) => {

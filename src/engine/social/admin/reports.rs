@@ -14,8 +14,8 @@ use gaggle_protocol::model::requests::admin_views::{AccountView, Listing, Report
 use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::users::admin::{Report, ReportFilter, Triage};
 
-/// One page of reports, by the time at which they were filed. Evidence expires, so it is included only if `now` is known.
-pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now: Option<Wall>) -> Listing<ReportView> {
+/// One page of reports, by the time at which they were filed. They have the evidence that has not expired at `now`.
+pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now: Wall) -> Listing<ReportView> {
     let [by, about] =
         [&filter.by, &filter.about].map(|name| name.as_ref().map(|name| names::resolve_name(view.rows, name)));
     let is = |wanted: Option<Option<UserId>>, user: UserId| wanted.is_none_or(|wanted| wanted == Some(user));
@@ -29,7 +29,7 @@ pub(super) fn list(view: View<'_>, filter: &ReportFilter, range: TimeRange, now:
         if !is_wanted || !is(by, item.user) || !is(about, report.account) {
             return None;
         }
-        let copy = |post| evidence::find(view.rows, &evidence::key(key, post), now?);
+        let copy = |post| evidence::find(view.rows, &evidence::key(key, post), now);
         let posts = report.posts.iter().filter_map(|post| posts::as_reported(view, post, copy(post))).collect();
         Some(ReportView {
             key,

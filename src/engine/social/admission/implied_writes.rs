@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::replica::payload::Payload as _;
 use crate::replica::{request_age, rows};
 use crate::social::auth::browsers;
 use crate::social::context::Context;

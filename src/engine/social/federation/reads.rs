@@ -55,7 +55,6 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &FederationQuery) -> Res
         FederationQuery::KnowsPost(reader, post) => Value::of(&knows_post(view, *reader, post)),
         FederationQuery::Outbox(after) => Value::of(&outbox(view, Collection::Outbox, *after)),
         FederationQuery::Delayed(after) => Value::of(&outbox(view, Collection::Delayed, *after)),
-        FederationQuery::Inboxes(outgoing, after) => Value::of(&reach::inboxes(view, outgoing, *after)),
         FederationQuery::Recipients(outgoing, after) => Value::of(&reach::recipients(view, outgoing, *after)),
         FederationQuery::Current(outgoing) => Value::of(&present::current(view.rows, outgoing)),
         FederationQuery::Followers(user, after) => Value::of(&followers(view.unbounded(), &base, *user, *after)),

@@ -65,7 +65,7 @@ fn approval_repeats(_: Context<'_>, record: &Record) -> Option<bool> {
     (record.value == Value::On).then_some(true)
 }
 
-/// Older gateways send "not locked" with every profile change, which must not undo a lock on the other side of a partition.
+/// Apps send "not locked" with every profile change, which must not undo a lock on the other side of a partition.
 fn lock_repeats(cx: Context<'_>, record: &Record) -> Option<bool> {
     keeps_out(cx, record).or(Some(cx.is_import()))
 }

@@ -137,7 +137,7 @@ pub(super) fn notice(cx: Context<'_>, record: &Record) -> Option<Record> {
     let is_new =
         record.collection == Collection::Strike && stored::<Strike>(cx.view(), Collection::Strike, key).is_none();
     let Strike { account, measure, text, post, .. } = is_new.then(|| record.value.get::<Strike>())??;
-    // Released clients know these two as warnings.
+    // Clients of 0.1.17 know these two as warnings.
     let sanction = match measure {
         Measure::Warn => Sanction::None,
         Measure::Silence => Sanction::Silence,

@@ -68,7 +68,7 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
         last = item.timestamp.hlc;
         reader.read(&item)
     });
-    // Released programs may take a short page for the last one, so 500 ordinary posts must always fit.
+    // Bots may take a short page for the last one, so 500 ordinary posts must always fit.
     let mut capacity =
         Capacity { bytes: limits::FRAME_BYTES_MAX - limits::ANSWER_BYTES_MAX / 2, ..Capacity::new(limit) };
     let posts = Vec::from_iter(posts.take(capacity.posts).take_while(|post| capacity.takes(post, 0)));

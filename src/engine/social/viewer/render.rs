@@ -329,7 +329,7 @@ fn add_consent(rows: &dyn Rows, post: &mut PostView, quoted: &PostView) -> bool 
     }
     let is_shown = matches!(consent, Consent::Given | Consent::Presumed);
     if !is_shown {
-        // Released clients cannot decode a further state.
+        // Clients of 0.1.17 cannot decode a further state.
         post.details.quote = Some(Quote::from_parts(QuoteState::Unauthorized));
     }
     is_shown

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 
 use super::tagged::{post_id, text};
-use super::{Sample, check, entry, sample, user};
+use super::{Sample, check_except, entry, sample, user};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{
@@ -229,7 +229,6 @@ fn queries() -> Vec<Query> {
         FederationQuery::RemoteAccounts(Some(user())),
         FederationQuery::Outbox(Some(user())),
         FederationQuery::Delayed(Some(user())),
-        FederationQuery::Inboxes(Box::new(outgoing()), Some(user())),
         FederationQuery::Uris(vec![Object::Account(user()), Object::Post(post_id())]),
         FederationQuery::Post(user(), post_id()),
         FederationQuery::Media(Object::Account(user()), user()),
@@ -270,6 +269,12 @@ fn responses() -> Vec<Sample> {
 
 #[test]
 fn version_11_has_its_golden_bytes() {
-    let lists = [numbered("Activity", activities()), numbered("Action", actions()), numbered("Query", queries())];
-    check("wire-11.txt", [posts(), records(), responses()].into_iter().chain(lists).flatten().collect());
+    let numbers = (0..).filter(|number| *number != 5);
+    let queries = numbers.zip(queries()).map(|(number, query)| value(&format!("Query.{number}"), query)).collect();
+    let lists = [numbered("Activity", activities()), numbered("Action", actions()), queries];
+    check_except(
+        "wire-11.txt",
+        &["Query.5 "],
+        [posts(), records(), responses()].into_iter().chain(lists).flatten().collect(),
+    );
 }

@@ -269,9 +269,6 @@ pub enum AdminQuery {
     /// One page of accounts, by the time of their registration.
     #[n(2)]
     Accounts(#[n(0)] AccountFilter, #[n(1)] TimeRange),
-    /// One page of reports.
-    #[n(3)]
-    Reports(#[n(0)] ReportFilter, #[n(1)] TimeRange),
     /// One page of the audit log.
     #[n(4)]
     Log(#[n(0)] TimeRange),

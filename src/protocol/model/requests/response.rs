@@ -257,7 +257,7 @@ impl PostView {
 
     /// Its text, with the rules by which that is parsed.
     pub fn written(&self) -> Written<'_> {
-        // Released clients cannot decode the rules for long names, so a response names the rules before those.
+        // Clients of 0.1.17 cannot decode the rules for long names, so a response names the rules before those.
         let syntax = self.details.syntax.unwrap_or_default();
         let syntax = if syntax == Syntax::SecondWithHyphens { Syntax::LongNames } else { syntax };
         Written { text: &self.text, syntax, markup: self.details.markup.as_deref() }

@@ -43,7 +43,7 @@ pub use words::{has_word, terms};
 ///
 /// For a stored post, prefer `PostView::parts`.
 pub fn parts(text: &str) -> Vec<Part<'_>> {
-    // Released programs slice off the sign as one byte.
+    // Bots slice off the sign as one byte.
     let narrow = |part| match part {
         Part::Hashtag(tag) if !tag.starts_with('#') => Part::Plain(tag),
         Part::Plain(_) | Part::Mention(_) | Part::Hashtag(_) | Part::Link(_) => part,

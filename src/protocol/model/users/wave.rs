@@ -98,7 +98,7 @@ pub enum FeatureKind {
     Weak,
 }
 
-/// The text of a [`Contact`], for the detector of release 822c9c7a.
+/// The text of a [`Contact`]. Nothing reads it, but release 0.1.17 sends it and requires the field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub struct Candidate {

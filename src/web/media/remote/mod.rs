@@ -128,7 +128,6 @@ async fn serve(
     let (Ok(key), Some(variant)) = (key.parse(), [ORIGINAL, PREVIEW].into_iter().find(|name| *name == variant)) else {
         return Err(ApiError::not_found());
     };
-    // A cluster that is too old to federate rejects the query.
     let source = unless_permanent(Source::find(&visitor.gateway, &owner, key).await)?;
     let source = source.flatten().ok_or_else(ApiError::not_found)?;
     let cached = match media.get(&visitor.gateway, &source, variant).await {

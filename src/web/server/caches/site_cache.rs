@@ -18,8 +18,8 @@ const WAIT: Duration = Duration::from_secs(1);
 pub(crate) struct SiteCache<T>(Mutex<(Option<Instant>, Arc<T>)>);
 
 impl<T: PartialEq> SiteCache<T> {
-    /// The value, in the same allocation for as long as it does not change. If the cluster is unavailable or too old to
-    /// have one, it returns the last known value: no request should fail over it.
+    /// The value, in the same allocation for as long as it does not change. If the cluster is unavailable,
+    /// it returns the last known value: no request should fail over it.
     pub(crate) async fn get(&self, read: impl Future<Output = Result<T, ClientError>>) -> Arc<T> {
         let (asked, known) = &mut *self.0.lock().await;
         if asked.is_none_or(|at| at.elapsed() >= TTL) {

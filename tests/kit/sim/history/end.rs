@@ -70,7 +70,7 @@ impl Model {
                     add(edits.entry((post.author, post.request.clone())).or_default(), entry, text);
                 }
                 Payload::Revision(Revision { post, change: Change { text: None, .. } }) => {
-                    drop(deleted.insert(post.clone()))
+                    deleted.insert(post.clone());
                 }
                 Payload::Trim(Trim { before }) => trim = trim.max(*before),
                 Payload::Register(Register { name, .. }) => {
@@ -102,7 +102,7 @@ impl Model {
             };
             match (setting, subject) {
                 (Collection::Follow, RecordKey::Account(followee)) => {
-                    drop(model.joined.insert((user, *followee), timestamp))
+                    model.joined.insert((user, *followee), timestamp);
                 }
                 (Collection::Like, RecordKey::Post(post)) => *model.likes.entry(post.clone()).or_default() += 1,
                 (_, _) => {}

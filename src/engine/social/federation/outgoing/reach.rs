@@ -216,12 +216,6 @@ impl<'a> Reach<'a> {
     }
 }
 
-/// The inboxes that get an activity now, for the accounts after an id.
-pub(crate) fn inboxes(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<String> {
-    let Page { items, next } = recipients(view, outgoing, after);
-    Page { items: items.into_iter().filter(|one| one.blocked.is_none()).map(|one| one.inbox).collect(), next }
-}
-
 /// The inboxes that get an activity now or when the block of their domain ends, for the accounts after an id.
 pub(crate) fn recipients(view: View<'_>, outgoing: &Outgoing, after: Option<UserId>) -> Page<Recipient> {
     let rows = view.rows;

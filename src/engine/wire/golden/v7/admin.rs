@@ -16,8 +16,6 @@ pub(super) fn samples() -> Vec<Sample> {
     let record = |name, collection, key: RecordKey, value| sample(name, Record { collection, key, value });
     let range = TimeRange { before: Some(Hlc(400)), limit: 20, ..TimeRange::ALL };
     let accounts = AccountFilter { roles: Some(vec![Role::Admin]), ..AccountFilter::default() };
-    let reports =
-        ReportFilter { is_resolved: Some(false), by: Some("ann".into()), about: None, ..ReportFilter::default() };
     let report = Report {
         account: user(),
         posts: vec![PostId { author: user(), request: "a".parse().unwrap() }],
@@ -31,7 +29,6 @@ pub(super) fn samples() -> Vec<Sample> {
         query("Query.Admin.Site", AdminQuery::Site),
         query("Query.Admin.Account", AdminQuery::Account("ann".into())),
         query("Query.Admin.Accounts", AdminQuery::Accounts(accounts, range)),
-        query("Query.Admin.Reports", AdminQuery::Reports(reports, range)),
         query("Query.Admin.Log", AdminQuery::Log(range)),
         query("Query.Admin.Removed", AdminQuery::Removed(user(), range)),
         query("Query.Admin.Post", AdminQuery::Post(user(), Hlc(400))),
