@@ -17,7 +17,6 @@ use crate::display::wrap::{columns, painted_rows};
 use crate::failure::{Failure, Kind};
 use crate::journal;
 use gaggle_base::convert;
-use gaggle_base::limits;
 use gaggle_base::time::Wall;
 use gaggle_client::v2::admin_model::Sanction;
 use gaggle_client::v2::{Audience, Extent};

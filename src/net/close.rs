@@ -40,7 +40,7 @@ close_codes! {
     /// The key has no right to do this, or there is none.
     WrongIdentity = 3, "wrong identity";
     /// There is no common wire version.
-    Version = 4, "no common version";
+    Version = 4, "no common version (upgrade one release at a time, or stop all hosts and upgrade them together)";
     /// The other side did not send a frame of the expected kind.
     BadFrame = 5, "bad frame";
     /// The other side reads too slowly, so a queue is full.

@@ -38,6 +38,7 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
     }
     let mut status = None;
     let mut rejecting = BTreeSet::new();
+    let mut incompatible = BTreeSet::new();
     let mut failed = BTreeMap::<_, BTreeSet<String>>::new();
     while let Some(joined) = queries.join_next().await {
         match joined {
@@ -47,6 +48,9 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
                     rejecting.extend(host_of(&server));
                 }
                 status = Some((found, typed, offset));
+            }
+            Ok((_, Err(ClientError::Protocol(why)))) => {
+                incompatible.insert(why);
             }
             Ok((server, Err(error))) => {
                 let has_other_key = matches!(error, ClientError::Identity { .. });
@@ -61,6 +65,7 @@ pub(super) async fn check(file: &TopologyFile, stopped: &[HostId], identities: V
         if has_other_key { wrong_key(&processes) } else { no_response(&processes) }
     });
     let mut findings: Vec<Finding> = failures.chain(rejecting.into_iter().map(rejected_by)).collect();
+    findings.extend(incompatible.into_iter().map(|why| bad("versions", why, "use the program that the hosts run")));
     findings.sort_by(|one, other| one.message.cmp(&other.message));
     let Some((status, typed, offset)) = status else { return findings };
     if findings.is_empty() {

@@ -23,7 +23,7 @@ use crate::model::requests::command::{Action, PostRef};
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::{PostsQuery, Query, Timeline};
 use crate::rejection::bad_request;
-use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::error::Refusal;
 use gaggle_base::id::RequestId;
 use gaggle_base::limits;
 

@@ -11,7 +11,6 @@ use crate::common::writes::toggle;
 use gaggle_client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, variant};
-use gaggle_web::response::empty_list;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use tokio::io::AsyncBufReadExt;
 use tokio::process::Command;
 use tokio::task::block_in_place;
 

@@ -3,7 +3,6 @@
 use crate::service::testing::host::{refused, user};
 use crate::service::testing::public_site::three_users;
 use gaggle_base::error::ErrorCode;
-use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;

@@ -8,7 +8,7 @@ use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::query::{AdminQuery, Query, TimeRange};
 use gaggle_protocol::model::users::admin::{
-    AccountFilter, Category, Classification, Event, Report, ReportFilter, Role, Text, Triage,
+    AccountFilter, Category, Classification, Event, Report, Role, Text, Triage,
 };
 
 pub(super) fn samples() -> Vec<Sample> {
