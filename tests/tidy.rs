@@ -33,7 +33,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("wire", &["replica", "social", "hosts", "dispatch"]),
     ("service", &["replica", "social", "tasks", "dispatch", "wire"]),
     ("jobs", &["replica", "social", "tasks", "dispatch", "service"]),
-    ("mesh", &["social", "tasks", "dispatch", "service", "wire"]),
+    ("mesh", &["replica", "social", "tasks", "dispatch", "service", "wire"]),
 ];
 
 /// Words that pure code must not hold, each with the cure.

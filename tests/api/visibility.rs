@@ -491,8 +491,10 @@ async fn a_new_gateway_works_with_old_processes() {
     tokio::task::block_in_place(|| {
         let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.gateways()[0].clone()], name));
         check_released_features(&ann, &bob);
-        let narrow = json!({"status": "secret", "visibility": "private", "members_only": true});
-        assert_eq!(ann.ask("POST", "/api/v1/statuses", &narrow.to_string()).0, 422);
-        assert!(!ann.get("/api/v1/timelines/home").to_string().contains("secret"));
+        let boost = format!("/api/v1/statuses/{}/reblog", text(&bob.post("boosted")["id"]));
+        assert_eq!(ann.call("POST", &boost, "", &Value::Null)["reblogged"], true);
+        bob.call("POST", &format!("/api/v1/accounts/{}/follow", ann.id), "", &Value::Null);
+        let relationship = ann.call("POST", &format!("/api/v1/accounts/{}/block", bob.id), "", &Value::Null);
+        assert_eq!([&relationship["blocking"], &relationship["followed_by"]], [true, false]);
     });
 }

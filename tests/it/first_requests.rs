@@ -13,10 +13,11 @@ use gaggle_testkit::processes::{App, Cluster, Status, Ups};
 
 const SETTINGS: &str = "behind_proxy = true\n[people]\nregistration = \"open\"";
 
-/// The status of the response to a post that needs the newest cluster version.
-fn post_narrow(gateway: String, name: &str) -> u16 {
+/// Whether a followers-only post can be marked as being for members, which needs the newest cluster version.
+fn is_upgraded(gateway: String, name: &str) -> bool {
     let post = json!({"status": "tea?", "visibility": "private", "members_only": true});
-    block_in_place(|| App::register(vec![gateway], name).ask("POST", "/api/v1/statuses", &post.to_string()).0)
+    block_in_place(|| App::register(vec![gateway], name).call("POST", "/api/v1/statuses", "", &post))["members_only"]
+        == true
 }
 
 async fn wait_ready(site: &Site, id: &str) {
@@ -29,7 +30,7 @@ async fn every_gateway_has_every_feature_when_up_is_ready() {
     let mut cluster = Cluster::prepare(Ups::One);
     cluster.start_what_can();
     for (gateway, name) in cluster.gateways().into_iter().zip(["ann", "bob", "cat"]) {
-        assert_eq!(post_narrow(gateway, name), 200, "{name}");
+        assert!(is_upgraded(gateway, name), "{name}");
     }
 }
 
@@ -71,7 +72,7 @@ async fn a_slow_supervisor_notices_that_its_cluster_is_ready() {
     let slow = Preload::build(SLOW_UP);
     let mut site = Single::prepare();
     site.start_with(&[format!("LD_PRELOAD={}", slow.library().display())]).await;
-    assert_eq!(post_narrow(site.gateway(), "ann"), 200);
+    assert!(is_upgraded(site.gateway(), "ann"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -79,10 +80,10 @@ async fn readyz_waits_for_the_version_but_not_for_a_host_that_is_down() {
     let mut site = Site::new(&["A1", "B1"].map(|id| (id, Some(Ipv4Addr::LOCALHOST))), SETTINGS);
     site.start(&["A1"]).await;
     wait_ready(&site, "A1").await;
-    assert_eq!(post_narrow(site.gateway("A1").to_string(), "ann"), 422, "b may run an older release");
+    assert!(!is_upgraded(site.gateway("A1").to_string(), "ann"), "b may run an older release");
     site.start(&["B1"]).await;
     wait_ready(&site, "B1").await;
-    assert_eq!(post_narrow(site.gateway("B1").to_string(), "bob"), 200);
+    assert!(is_upgraded(site.gateway("B1").to_string(), "bob"));
 }
 
 /// A 401 would make an app discard its credentials.

@@ -27,8 +27,8 @@ const PEOPLE: usize = 8;
 /// The version that every host must report within a few seconds of the upgrade.
 const NEWEST: u16 = gaggle_engine::wire::VERSION;
 const PROCESSES: [&str; 10] = ["M1", "M2", "M3", "M4", "W5", "W6", "W7", "W8", "W9", "W10"];
-/// A post that needs the newest version.
-const NARROW_POST: [&str; 5] = ["post", "narrow", "--visibility", "followers", "--members-only"];
+/// A command that needs the newest version.
+const NEW_SETTING: [&str; 5] = ["config", "set", "alerts.after", "1h 30m", "--json"];
 
 /// The command that runs the old program: a release, or this build limited to the oldest wire version.
 fn old_program() -> Vec<String> {
@@ -36,12 +36,10 @@ fn old_program() -> Vec<String> {
     std::env::var("GAGGLE_IT_OLD").map_or_else(|_| arguments.to_vec(), |old| vec![old])
 }
 
-/// While any process is old, the cluster rejects a post whose audience that process would not enforce.
-async fn check_new_audience_is_rejected(cluster: &Cluster, name: &str) {
-    for host in ["lenss3", "lenss4"] {
-        let ended = cluster.gaggle(&[&NARROW_POST[..], &["--as", name, "--via", host, "--json"]].concat()).await;
-        assert!(ended.status != Some(0) && ended.err.contains(r#""error":"needs-upgrade""#), "{ended:?}");
-    }
+/// While any process is old, the cluster rejects a setting that this process could not read.
+async fn check_new_setting_is_rejected(cluster: &Cluster) {
+    let ended = cluster.gaggle(&NEW_SETTING).await;
+    assert!(ended.status != Some(0) && ended.err.contains(r#""error":"needs-upgrade""#), "{ended:?}");
 }
 
 /// An app that posts and reads its home timeline in turns. Any response but 200 fails the test. Like a load balancer, it
@@ -136,7 +134,7 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
         for app in &apps {
             app.wait_for_posts(2).await;
         }
-        check_new_audience_is_rejected(&cluster, "writer").await;
+        check_new_setting_is_rejected(&cluster).await;
         if step == PROCESSES.len() / 2 {
             for host in ["lenss3", "lenss4"] {
                 let victim = kill_primary(&cluster, &mut nodes, host).await;
@@ -159,14 +157,14 @@ async fn replace_all_in(order: impl Iterator<Item = &'static str>) {
     let all = |status: &Status| status.hosts.iter().all(|host| host.wire == Some(NEWEST));
     cluster.wait("every host speaks the newest version", all).await;
     posting.wait_for_posts(2 * PEOPLE).await;
-    once_upgraded(&cluster, &NARROW_POST).await;
-    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["hello"], ["narrow"]]));
+    assert_eq!(read(&cluster, "timeline", &["text"]).await, serde_json::json!([["hello"]]));
     for app in apps {
         app.wait_for_posts(2).await;
         app.finish().await;
     }
     let (history, people) = posting.stop().await;
     check_own_timelines(&cluster, &history, &people).await;
+    once_upgraded(&cluster, &NEW_SETTING[..4]).await;
     refuse_the_old(&cluster, nodes, &old).await;
 }
 

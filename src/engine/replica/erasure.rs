@@ -192,7 +192,7 @@ pub(super) fn index<P: Payload>(
 }
 
 /// Indexes what processes before version 12 have stored, once. Call this only when none of them can write any more.
-pub(super) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
+pub(crate) fn complete_index<P: Payload>(rows: &mut dyn RowsMut) {
     if rows.get(Table::Meta, INDEX).is_some() {
         return;
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::replica::payload::Payload;
 use crate::replica::rows::{Rows, RowsMut, Table, Walk, decode, encode};
-use crate::replica::{digest, erasure, keys};
+use crate::replica::{digest, keys};
 use gaggle_base::capability::VERSION_OLDEST;
 use gaggle_base::id::{Digest, Epoch, Origin, ProcessId, Seq, VersionVector};
 use gaggle_base::time::Hlc;
@@ -205,10 +205,7 @@ pub fn take_epoch<P: Payload>(rows: &mut dyn RowsMut, writer: &WriterMark) -> St
     let before = Meta::load(rows);
     let mut after = before.clone();
     after.epoch = before.epoch.next();
-    if before.version < VERSION_OLDEST {
-        erasure::complete_index::<P>(rows);
-        after.version = VERSION_OLDEST;
-    }
+    after.version = before.version.max(VERSION_OLDEST);
 
     after.save(&before, rows);
     rows.put(Table::Meta, WRITER, &encode(writer));

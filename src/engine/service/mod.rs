@@ -13,6 +13,7 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
+pub use crate::social::auth::devices::named_speaker;
 pub use read::{read_chunk, read_log, read_missed, store_state};
 pub use write::{
     AdmissionResult, Committed, Write, WriteId, WriteOutcome, commit, commit_in_blocks, forget_origin, take_epoch,

@@ -145,6 +145,7 @@ pub struct Committed {
 
 /// Takes the next epoch, which fences every earlier writer, and records the writer.
 pub fn take_epoch(rows: &mut dyn RowsMut, writer: &WriterMark) -> StoreState {
+    crate::replica::erasure::complete_index::<Payload>(rows);
     meta::take_epoch::<Payload>(rows, writer)
 }
 

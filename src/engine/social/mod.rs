@@ -35,5 +35,3 @@ pub mod tables;
 pub mod timelines;
 pub(crate) mod transfer;
 pub(crate) mod viewer;
-
-pub use auth::devices::named_speaker;

@@ -323,7 +323,7 @@ async fn run(
 
 async fn open_store(repair: &Repair, settings: &Settings) -> Result<LmdbStore, RunError> {
     let store = usable(repair.open().await)?.with_limit(settings.store_limit);
-    upgrade::check_no_old_primary(&repair.place, &store)?;
+    upgrade::check_no_old_primary(&running_pids(&repair.place)?, &store).map_err(RunError::Start)?;
     cloning::note_if_empty(repair, &store);
     super::missing_data::check_for_data(&repair.place, settings, &store).map(|()| store).map_err(start_error)
 }
@@ -541,7 +541,7 @@ pub fn check_node(options: &NodeOptions) -> Result<(), RunError> {
     let store = usable(place.open_existing())?;
     // A process that has restarted after a crash has the same pid, so it cannot free its own former reader slots.
     store.clear_dead_readers();
-    upgrade::check_can_roll(&place, &store)
+    upgrade::check_can_roll(&running_pids(&place)?, &store).map_err(RunError::Start)
 }
 
 /// Verifies and counts all rows of a host, even while its processes run. Returns `None` if it has no store yet.
@@ -603,11 +603,13 @@ pub fn occupied(topology: &Topology, base: &Path, host: HostId) -> std::io::Resu
     }))
 }
 
-pub(super) fn running_processes(
-    topology: &Topology,
-    base: &Path,
-    host: HostId,
-) -> std::io::Result<Vec<(ProcessId, u32)>> {
+fn running_pids(place: &HostPlace) -> Result<Vec<u32>, RunError> {
+    let running = running_processes(&place.topology, &place.base, place.host);
+    let running = running.map_err(|error| RunError::Start(format!("cannot read the pid files: {error}")))?;
+    Ok(running.into_iter().map(|(_, pid)| pid).collect())
+}
+
+fn running_processes(topology: &Topology, base: &Path, host: HostId) -> std::io::Result<Vec<(ProcessId, u32)>> {
     let data = base.join(&topology.data);
     let processes = topology.processes().filter(|process| process.host == host);
     let running = processes.map(|process| {

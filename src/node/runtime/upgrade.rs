@@ -3,50 +3,42 @@
 //! Its peers would reject it, so it would elect itself, fence the old primary, and raise the store beyond that one's reach.
 //! A host that was stopped has no such peer, and any store is then raised with the first epoch.
 
-use super::place::HostPlace;
-use super::process::{RunError, running_processes};
 use crate::store::Store;
 use gaggle_base::capability::VERSION_OLDEST;
 use gaggle_engine::replica::meta::{self, WriterMark};
 
 /// Fails if the host runs, and its cluster has not reached the version from which this program rolls.
-pub(super) fn check_can_roll(place: &HostPlace, store: &dyn Store) -> Result<(), RunError> {
+pub(super) fn check_can_roll(running: &[u32], store: &dyn Store) -> Result<(), String> {
     let (version, _) = read(store)?;
-    if version < VERSION_OLDEST && !running_pids(place)?.is_empty() {
+    if version < VERSION_OLDEST && !running.is_empty() {
         return Err(too_old(version));
     }
     Ok(())
 }
 
 /// Fails if the host's primary still runs a release that this program cannot talk to.
-pub(super) fn check_no_old_primary(place: &HostPlace, store: &dyn Store) -> Result<(), RunError> {
+pub(super) fn check_no_old_primary(running: &[u32], store: &dyn Store) -> Result<(), String> {
     let (version, writer) = read(store)?;
     let Some(writer) = writer.filter(|writer| writer.version < VERSION_OLDEST) else { return Ok(()) };
 
     // A restart in place keeps the pid.
-    if writer.pid != std::process::id() && running_pids(place)?.contains(&writer.pid) {
+    if writer.pid != std::process::id() && running.contains(&writer.pid) {
         return Err(too_old(version));
     }
     Ok(())
 }
 
 /// The store's cluster version, and the process that took its newest epoch.
-fn read(store: &dyn Store) -> Result<(u16, Option<WriterMark>), RunError> {
+fn read(store: &dyn Store) -> Result<(u16, Option<WriterMark>), String> {
     let mut found = (0, None);
     let result = store.read(&mut |rows| found = (meta::version(rows), meta::writer(rows)));
-    result.map(|()| found).map_err(|error| RunError::Start(error.to_string()))
+    result.map(|()| found).map_err(|error| error.to_string())
 }
 
-fn running_pids(place: &HostPlace) -> Result<Vec<u32>, RunError> {
-    let running = running_processes(&place.topology, &place.base, place.host);
-    let running = running.map_err(|error| RunError::Start(format!("cannot read the pid files: {error}")))?;
-    Ok(running.into_iter().map(|(_, pid)| pid).collect())
-}
-
-fn too_old(version: u16) -> RunError {
-    RunError::Start(format!(
+fn too_old(version: u16) -> String {
+    format!(
         "this host runs at cluster version {version}, and a rolling upgrade needs {VERSION_OLDEST}: upgrade to \
          0.1.{VERSION_OLDEST} first and wait until `gaggle status --json` shows that `cluster_version`, or stop all hosts and \
          upgrade them together"
-    ))
+    )
 }

@@ -5,7 +5,7 @@ mod cache;
 mod cloning;
 mod damage;
 mod early;
-mod formats;
+pub(super) mod formats;
 mod long_reads;
 mod on_disk;
 mod packed;

@@ -19,7 +19,7 @@ use crate::model::tagged;
 use crate::wire::frame::{self, FrameError};
 use crate::wire::health::ClusterHealth;
 use crate::wire::heartbeat::{Duty, Life};
-use crate::wire::previous::{PreviousQuery, PreviousResponse, PreviousWrite};
+use crate::wire::previous_messages::{PreviousQuery, PreviousResponse, PreviousWrite};
 use crate::wire::report::{HostHealth, HostReport};
 use crate::wire::{Retired, VERSION_OLDEST, Versions};
 use gaggle_base::capability;

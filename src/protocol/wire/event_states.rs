@@ -4,13 +4,6 @@ use std::fmt;
 
 use minicbor::{Decode, Encode};
 
-use super::events::{Event, EventKind, Recorded};
-
-// Releases before 0.1.18 stored only words. Their events stay in the history, and are read by these.
-const FAILS: &str = " fails: ";
-const WORKS: &str = " works again";
-const ACCEPTED: &str = "accepted the store (";
-
 /// A service outside the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum OutsideService {
@@ -48,7 +41,7 @@ impl fmt::Display for OutsideService {
 }
 
 impl OutsideService {
-    fn named(words: &str) -> Option<Self> {
+    pub(super) fn named(words: &str) -> Option<Self> {
         let admin = words.strip_prefix("the e-mail to @").and_then(|rest| rest.strip_suffix(" for alerts"));
         let others = [Self::Mail, Self::Push, Self::Deliveries, Self::Webhook, Self::Ping];
         admin.map(|name| Self::AlertMail(name.to_owned())).or(others.into_iter().find(|one| one.to_string() == words))
@@ -74,37 +67,12 @@ impl State {
     pub fn service(&self) -> Option<&OutsideService> {
         if let Self::Works(service) | Self::Fails(service) = self { Some(service) } else { None }
     }
-
-    /// The event that records it. `detail` is a failing service's response, or the reason for an acceptance.
-    pub fn event(self, detail: &str) -> Event {
-        let event = match &self {
-            Self::Works(service) => Event::new(EventKind::Alert, format!("{service}{WORKS}"), "cleared the alarm"),
-            Self::Fails(service) => {
-                Event::new(EventKind::Alert, format!("{service}{FAILS}{detail}"), "raised an alarm")
-            }
-            Self::Accepted(sign) => Event::new(EventKind::Accept, detail, format!("{ACCEPTED}{sign})")),
-        };
-        Event { state: Some(self), ..event }
-    }
-
-    /// The state in an event that an earlier release has stored.
-    pub(super) fn in_words_of(event: &Recorded) -> Option<Self> {
-        if event.kind == EventKind::Accept.name() {
-            return Some(Self::Accepted(event.done.strip_prefix(ACCEPTED)?.strip_suffix(')')?.to_owned()));
-        }
-        if event.kind != EventKind::Alert.name() {
-            return None;
-        }
-        match event.found.split_once(FAILS) {
-            Some((service, _)) => OutsideService::named(service).map(Self::Fails),
-            None => OutsideService::named(event.found.strip_suffix(WORKS)?).map(Self::Works),
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::events::{Event, EventKind, Recorded};
     use gaggle_base::time::Wall;
 
     fn recorded(event: &Event) -> Recorded {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 
-use super::event_states::State;
+use super::event_states::{OutsideService, State};
 use gaggle_base::id::{HostId, ProcessId};
 use gaggle_base::limits;
 use gaggle_base::time::Wall;
@@ -73,6 +73,39 @@ impl Event {
     /// An event. The runtime adds the time and the process.
     pub fn new(kind: EventKind, found: impl Into<String>, done: impl Into<String>) -> Self {
         Self { kind, found: found.into(), done: done.into(), state: None }
+    }
+}
+
+// Releases before 0.1.18 stored only words. Their events stay in the history, and are read by these.
+const FAILS: &str = " fails: ";
+const WORKS: &str = " works again";
+const ACCEPTED: &str = "accepted the store (";
+
+impl State {
+    /// The event that records it. `detail` is a failing service's response, or the reason for an acceptance.
+    pub fn event(self, detail: &str) -> Event {
+        let event = match &self {
+            Self::Works(service) => Event::new(EventKind::Alert, format!("{service}{WORKS}"), "cleared the alarm"),
+            Self::Fails(service) => {
+                Event::new(EventKind::Alert, format!("{service}{FAILS}{detail}"), "raised an alarm")
+            }
+            Self::Accepted(sign) => Event::new(EventKind::Accept, detail, format!("{ACCEPTED}{sign})")),
+        };
+        Event { state: Some(self), ..event }
+    }
+
+    /// The state in an event that an earlier release has stored.
+    fn in_words_of(event: &Recorded) -> Option<Self> {
+        if event.kind == EventKind::Accept.name() {
+            return Some(Self::Accepted(event.done.strip_prefix(ACCEPTED)?.strip_suffix(')')?.to_owned()));
+        }
+        if event.kind != EventKind::Alert.name() {
+            return None;
+        }
+        match event.found.split_once(FAILS) {
+            Some((service, _)) => OutsideService::named(service).map(Self::Fails),
+            None => OutsideService::named(event.found.strip_suffix(WORKS)?).map(Self::Works),
+        }
     }
 }
 

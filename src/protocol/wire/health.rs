@@ -184,7 +184,7 @@ pub struct ClusterHealth {
     pub starting: Option<bool>,
     /// All alarms of the status, with their keys and kinds. The last release sends none.
     #[n(4)]
-    #[cbor(default)]
+    #[cbor(default, skip_if = "Vec::is_empty")]
     pub alarms: Vec<ActiveAlarm>,
     /// The steady clock, for work in the same process. It is not sent.
     #[cbor(skip)]

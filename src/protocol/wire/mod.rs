@@ -14,6 +14,7 @@ pub mod health;
 pub mod heartbeat;
 pub mod multiplex;
 pub mod previous;
+pub mod previous_messages;
 pub mod report;
 
 use serde::{Deserialize, Serialize};

@@ -8,76 +8,21 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
-use super::Retired;
 use super::client::{FeedFrame, Request, RequestBody, Response, ServerFrame};
-use crate::model::posts::post::{NewPost, PostId, Presentation};
-use crate::model::record::Record;
+use super::previous_messages::{PreviousOperation, PreviousWrite};
+pub use super::previous_messages::{PreviousQuery, PreviousResponse};
+use crate::model::posts::post::NewPost;
 use crate::model::requests::operation::Operation;
-use crate::model::requests::query::{ListPart, Query};
+use crate::model::requests::query::Query;
 use crate::model::requests::response::QueryResponse;
-use crate::model::users::account::{Device, Login};
 use gaggle_base::error::{Reason, Refusal};
-use gaggle_base::id::{HostId, PostText, PublicKey, RequestId, UserName};
-use gaggle_base::topology::AckLevel;
+use gaggle_base::id::HostId;
 
 /// The wire version of that release.
 pub const VERSION: u16 = 17;
 
 /// The only request that its primaries never make wait, and so the one with which to probe them.
 pub const PROBE: RequestBody = RequestBody::PreviousQuery(PreviousQuery::WhoAmI);
-
-/// A write of the earlier protocol.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PreviousWrite {
-    id: RequestId,
-    op: PreviousOperation,
-    ack: Option<AckLevel>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-enum PreviousOperation {
-    Register(Login),
-    Post { text: PostText, reply_to: Option<PostId>, presentation: Option<Box<Presentation>> },
-    Record(Record<String>),
-}
-
-/// A query of the earlier protocol.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each variant is the `Query` of the same name")]
-pub enum PreviousQuery {
-    WhoAmI,
-    Names {
-        part: ListPart,
-        after: String,
-    },
-    Retired2(Retired),
-    Retired3(Retired),
-    Devices,
-    Retired5(Retired),
-    Retired6(Retired),
-    /// Without names. A barrier sends it to advance its session.
-    Profiles(Vec<Retired>),
-    Retired8(Retired),
-    Retired9(Retired),
-    Retired10(Retired),
-    Retired11(Retired),
-    Retired12(Retired),
-    FollowedTags,
-}
-
-/// The response to a [`PreviousQuery`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each variant is the `QueryResponse` of the same name")]
-pub enum PreviousResponse {
-    WhoAmI { name: String, registered: UserName, key: PublicKey },
-    Names { names: Vec<String>, next: Option<String> },
-    Retired2(Retired),
-    Profiles { profiles: Vec<Retired>, next: Option<String> },
-    Retired4(Retired),
-    Devices(Vec<Device>),
-}
 
 /// Translates the requests and responses of one connection of that release.
 #[derive(Debug, Default)]

@@ -173,7 +173,7 @@ async fn hosts_that_were_stopped_with_unreplicated_writes_are_upgraded_together(
         assert_eq!(ids("timeline --user bob --as eve").await, json!(public), "{host}");
         assert_eq!(ids("search #apart --as eve").await.as_array().unwrap().len(), public.len(), "{host}");
     }
-    once_upgraded(&cluster, &["post", "new", "--visibility", "followers", "--members-only", "--as", "ann"]).await;
+    read(&cluster, "post new --as ann --ack all", &[]).await;
 }
 
 /// Checks what the scenario `version-3` wrote, as far as an export contains it.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::task::block_in_place;
 
-use super::{PROCESSES, check_new_audience_is_rejected};
+use super::{PROCESSES, check_new_setting_is_rejected};
 use crate::data::released::{columns, read};
 use crate::faults::cloning;
 use gaggle_base::capability;
@@ -126,7 +126,7 @@ async fn the_release_works_as_one_host() {
     let nodes = start_nodes(&cluster, &PROCESSES);
     cluster.wait("healthy", Status::is_healthy).await;
     converse(&cluster).await;
-    check_new_audience_is_rejected(&cluster, "bob").await;
+    check_new_setting_is_rejected(&cluster).await;
     stop_nodes(nodes);
 }
 

@@ -19,7 +19,7 @@ const SPAM: &str =
 
 /// Accounts 0 to 9 are established, and 10 to 29 are new.
 fn site() -> Site {
-    let mut site = Site::new(15, 10);
+    let mut site = Site::new(10);
     site.host.wall.0 += 8 * micros(DAY);
     site.run_all((10..30).map(|who| (who, register(who))));
     site
@@ -128,7 +128,7 @@ fn the_first_five_posts_must_come_within_a_day() {
 #[test]
 fn the_cases_of_a_partition_merge() {
     let mut one = site();
-    let mut other = Site::at("b", 15);
+    let mut other = Site::at("b");
     other.host.wall = one.host.wall;
     other.host.pull(&one.host);
     say(&mut one, 10..16, SPAM);

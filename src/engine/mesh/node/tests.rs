@@ -21,6 +21,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId, Origin, PublicKey, SessionToken, VersionVector};
 use gaggle_base::time::Wall;
 use gaggle_base::topology::PostsKept;
+use gaggle_protocol::model::posts::post::{NewPost, Visibility};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::StreamKind;
 
@@ -115,7 +116,7 @@ fn trimming_waits_until_the_incarnation_is_settled() {
 }
 
 #[test]
-fn a_peer_is_sent_only_what_it_understands() {
+fn a_new_peer_is_sent_a_report() {
     let reports = |versions| {
         let mut node = one_of_two("W1");
         let mut out = Outputs::new();
@@ -129,7 +130,7 @@ fn a_peer_is_sent_only_what_it_understands() {
         let is_report = |output: &Output| matches!(output, Output::Send { message: PeerMessage::Report(_), .. });
         out.iter().filter(|output| is_report(output)).count()
     };
-    assert_eq!((reports(Versions::upto(0)), reports(Versions::OURS)), (0, 2), "at once, and at the interval");
+    assert_eq!(reports(Versions::OURS), 2, "at once, and at the interval");
 }
 
 #[test]
@@ -337,7 +338,8 @@ fn a_lagging_host_redirects_instead_of_reporting_not_found() {
         Some(ErrorCode::Behind),
         "the key may be revoked"
     );
-    assert_eq!(writes(&mut node, Operation::post("hello".parse().unwrap())), None);
+    let public = NewPost { visibility: Some(Visibility::Public), ..NewPost::new("hello".parse().unwrap()) };
+    assert_eq!(writes(&mut node, Operation::Post(public)), None);
     lacks(&mut node, "b", 1);
     assert_eq!(found(&mut node, ErrorCode::UnknownUser), ErrorCode::UnknownUser, "each lacks something");
     assert_eq!(registers(&mut node), None);

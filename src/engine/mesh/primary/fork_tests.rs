@@ -54,7 +54,6 @@ struct Branch {
 fn fork() -> (Branch, Branch) {
     let mut one = Branch { rows: Tables::default(), wall: Wall(1_780_000_000_000_000) };
     service::take_epoch(&mut one.rows, &WriterMark { process: id("W1"), pid: 1, version: 1 });
-    one.write(Write::RaiseVersion(10));
     one.write(Write::Index);
     one.begin("b");
     one.run(ANN, Operation::register("ann".parse().unwrap()));

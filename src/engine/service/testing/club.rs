@@ -1,4 +1,4 @@
-//! Writes and reads through the version 2 protocol, and the "club": a host with four accounts.
+//! Helpers for writes and reads, and the "club": a host with four accounts.
 
 use crate::dispatch::admission::OperationRequest;
 use crate::dispatch::query::QueryRequest;
@@ -11,7 +11,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{FeedId, PostText, UserId, VersionVector};
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::{RecordKey, Value, operator_key};
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, StreamKind, Timeline};
@@ -52,16 +52,9 @@ pub(crate) fn page(of: Timeline) -> Query {
     Query::Posts(PostsQuery::newest(of, 40))
 }
 
-/// An empty host that accepts restricted posts.
-pub(crate) fn upgraded(name: &str, wall: u64) -> Host {
-    let mut host = Host::new(name, wall);
-    host.write(Write::RaiseVersion(AUDIENCES_SINCE));
-    host
-}
-
 /// A host with the four accounts.
 pub(crate) fn club() -> Host {
-    let mut host = upgraded("a", 1_000);
+    let mut host = Host::new("a", 1_000);
     for (who, name) in [(ANN, "ann"), (BOB, "bob"), (CAT, "cat"), (DAN, "dan")] {
         host.register(who, name);
     }
@@ -70,16 +63,9 @@ pub(crate) fn club() -> Host {
     host
 }
 
-/// [`club`] at cluster version 10.
-pub(crate) fn current_club() -> Host {
-    let mut host = club();
-    host.write(Write::RaiseVersion(10));
-    host
-}
-
 /// A second host with all that the first holds, and a later clock.
 pub(crate) fn replica_of(first: &Host) -> Host {
-    let mut host = upgraded("b", first.wall.0 + 1_000);
+    let mut host = Host::new("b", first.wall.0 + 1_000);
     host.pull(first);
     host
 }
@@ -90,17 +76,6 @@ pub(crate) fn merge(one: &mut Host, other: &mut Host) {
     other.pull(one);
     assert_eq!(one.store_state().digest, other.store_state().digest);
     assert_eq!(one.rows.table(Table::Topics), other.rows.table(Table::Topics));
-}
-
-pub(crate) fn upgrade_to_6(host: &mut Host) {
-    host.write(Write::RaiseVersion(6));
-}
-
-/// [`club`] at cluster version 6, which introduced the current rules for parsing text.
-pub(crate) fn club_at_6() -> Host {
-    let mut host = club();
-    upgrade_to_6(&mut host);
-    host
 }
 
 /// A post whose text is prepared as a client would prepare it.

@@ -102,10 +102,9 @@ impl Remote<'_> {
     }
 }
 
-/// A host at version 12 that holds what `first` does, if there is one, and has its derived rows.
+/// A host that holds what `first` does, if there is one, and has its derived rows.
 pub(crate) fn current(name: &str, first: Option<&Host>) -> Host {
     let mut host = Host::new(name, first.map_or(NOW, |first| first.wall.0));
-    host.write(Write::RaiseVersion(12));
     first.into_iter().for_each(|first| host.pull(first));
     indexed(host)
 }
@@ -138,19 +137,6 @@ pub(crate) fn connected() -> Host {
     host.receive(EVE, Received::Toggle(EVE.url("follow"), Toggle::Follow(user(ANN))));
     assert_eq!(host.drain(), [(Activity::Accept, vec![EVE.url("inbox")])]);
     host
-}
-
-/// [`connected`] at version 13.
-pub(crate) fn connected_at_13() -> Host {
-    let mut host = connected();
-    host.write(Write::RaiseVersion(13));
-    indexed(host)
-}
-
-/// The same host at version 14.
-pub(crate) fn upgraded(mut host: Host) -> Host {
-    host.write(Write::RaiseVersion(14));
-    indexed(host)
 }
 
 /// The same host at the current version.
@@ -189,7 +175,8 @@ pub(crate) fn expire_before(host: &mut Host, before: Wall) {
 pub(crate) fn size(host: &Host) -> (usize, usize) {
     let rows = Table::ALL.into_iter().filter(|table| *table != Table::Log).flat_map(|table| host.rows.table(table));
     let digests = Vec::from_iter(host.rows.table(Table::Meta).into_iter().filter(|(key, _)| key.starts_with(b"b")));
-    let rows = rows.filter(|row| !digests.contains(row));
+    // The timestamp of an author's newest post is a local hint, which stays after a delete.
+    let rows = rows.filter(|row| !digests.contains(row) && !row.0.starts_with(b"x\x14"));
     rows.fold((0, 0), |(count, bytes), (key, value)| (count + 1, bytes + key.len() + value.len()))
 }
 

@@ -32,6 +32,13 @@ impl Tables {
     }
 
     /// Merges an entry into the tables directly, without the log and its checks of order.
+    /// The merged rows without the operators', such as the notices of a repair.
+    pub(crate) fn of_users(&self) -> Vec<(Vec<u8>, Vec<u8>)> {
+        let operator = gaggle_protocol::model::record::operator_id().0;
+        let rows = Table::ALL.into_iter().filter(|table| table.merged()).flat_map(|table| self.table(table));
+        rows.filter(|(key, _)| !key.windows(operator.len()).any(|part| part == operator)).collect()
+    }
+
     pub(crate) fn apply(&mut self, entry: &Entry) {
         let before = Meta::load(self);
         let mut digested = Digested::new(self, Table::Posts);
@@ -162,6 +169,12 @@ impl Host {
         let begun = host.write(Write::SetOrigin(host.origin));
         assert_eq!(begun, WriteOutcome::Done);
         host
+    }
+
+    /// Starts as the primary of the store, which raises the version of an older one.
+    pub(crate) fn take_epoch(&mut self) {
+        let mark = WriterMark { process: "P".parse().unwrap(), pid: 1, version: gaggle_base::capability::VERSION };
+        self.epoch = take_epoch(&mut self.rows, &mark).epoch;
     }
 
     pub(crate) fn commit(&mut self, writes: Vec<Write>) -> Committed {

@@ -139,16 +139,16 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn new(version: u16, accounts: u32) -> Self {
-        let mut site = Self::at("a", version);
+    pub(crate) fn new(accounts: u32) -> Self {
+        let mut site = Self::at("a");
         site.run_all((0..accounts).map(|who| (who, register(who))));
         site
     }
 
-    pub(crate) fn at(host: &str, version: u16) -> Self {
+    pub(crate) fn at(host: &str) -> Self {
         let mut site = Self { host: Host::new(host, 1_000_000), changes: Vec::new() };
         site.host.rules.source = Source::Gateway;
-        site.host.write(Write::RaiseVersion(version));
+        site.host.write(Write::RaiseVersion(gaggle_base::capability::VERSION));
         site.settle();
         site
     }

@@ -17,14 +17,11 @@ use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::bulk::{BulkAction, BulkOrder, BulkUndo, Measure, part_key};
 use gaggle_protocol::model::users::sanction::Step;
 
-/// Two hosts of [`connected`] at version 15.
+/// Two hosts of [`connected`].
 pub(crate) fn hosts() -> [Host; 2] {
     let first = connected();
     let second = current("b", Some(&first));
-    [first, second].map(|mut host| {
-        host.write(Write::RaiseVersion(15));
-        indexed(host)
-    })
+    [first, second].map(indexed)
 }
 
 pub(crate) fn suspension(account: UserId, value: Value) -> Operation {

@@ -7,11 +7,12 @@ use crate::service::{Write, WriteOutcome};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::NewPost;
+use gaggle_protocol::model::federation::{DomainRule, Severity};
 use gaggle_protocol::model::posts::post::PostId;
-use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::record::Value;
+use gaggle_protocol::model::record::key_of;
+use gaggle_protocol::model::record::operator_key;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
@@ -101,17 +102,26 @@ fn a_new_kind_of_entry_is_rejected_until_the_cluster_version_is_raised() {
     let mut host = Host::new("a", 1_000);
     host.register(1, "ann");
     assert_eq!(host.store_state().version, 17, "a new store may belong to a cluster of the last release");
-    assert_eq!(refused(host.try_ask(1, "i", private_for_members())), ErrorCode::NeedsUpgrade);
+    assert_eq!(refused(obfuscate(&mut host)), ErrorCode::NeedsUpgrade);
     assert_eq!(host.write(Write::RaiseVersion(18)), WriteOutcome::Done);
-    assert!(host.try_ask(1, "i", private_for_members()).is_ok());
+    assert!(obfuscate(&mut host).is_ok());
     host.write(Write::RaiseVersion(17));
     assert_eq!(host.store_state().version, 18, "it never falls");
 }
 
-/// A post that needs cluster version 18.
-fn private_for_members() -> Operation {
-    let post = NewPost::new("hello".parse().unwrap());
-    Operation::Post(NewPost { visibility: Some(Visibility::Private), members_only: Some(true), ..post })
+/// Writes a record that needs cluster version 18.
+fn obfuscate(host: &mut Host) -> crate::service::AdmissionResult {
+    let rule = DomainRule {
+        domain: "d.example".into(),
+        severity: Severity::Suspend,
+        rejects_media: false,
+        rejects_reports: false,
+        public_comment: String::new(),
+        private_comment: String::new(),
+        is_obfuscated: Some(true),
+    };
+    let op = Operation::set(Collection::DomainRule, RecordKey::Id(key_of("d.example")), Value::of(&rule));
+    host.try_ask_by(operator_key(), "i", op)
 }
 
 #[test]
@@ -122,7 +132,7 @@ fn replicating_a_newer_kind_of_entry_raises_the_version_of_the_store() {
     new.register(1, "ann");
     old.pull(&new);
     assert_eq!(old.store_state().version, 17);
-    new.ask(1, private_for_members());
+    obfuscate(&mut new).unwrap();
     old.pull(&new);
     assert_eq!(old.store_state().version, 18);
 }

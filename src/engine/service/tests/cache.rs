@@ -10,7 +10,7 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 /// The rows that the first two pages take while the followed accounts post.
 fn cost(follows: u32) -> [usize; 2] {
-    let mut site = Site::new(10, follows + 1);
+    let mut site = Site::new(follows + 1);
     let cache = &mut Cache::default();
     // Once any account is locked, checking a follow takes a lookup.
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
@@ -42,7 +42,7 @@ fn two_thousand_follows_cost_at_most_twice_as_many_rows_as_twenty() {
 
 #[test]
 fn a_like_evicts_only_its_own_post_from_the_cache() {
-    let mut site = Site::new(10, 2);
+    let mut site = Site::new(2);
     let cache = &mut Cache::default();
     let posts = [(); 21].map(|()| site.run(0, Operation::post(text("hello"))));
     let mut read = |site: &mut Site| {
@@ -61,7 +61,7 @@ fn a_like_evicts_only_its_own_post_from_the_cache() {
 
 #[test]
 fn cached_follows_apply_only_once_readers_see_them() {
-    let mut site = Site::new(10, 3);
+    let mut site = Site::new(3);
     let cache = &mut Cache::default();
     site.run_all([1, 2].map(|who| (who, Operation::post(text("hello")))));
     let mut requests = Vec::new();
@@ -76,7 +76,7 @@ fn cached_follows_apply_only_once_readers_see_them() {
 
 #[test]
 fn notifications_are_cached_until_the_cache_exceeds_its_share() {
-    let mut site = Site::new(10, 21);
+    let mut site = Site::new(21);
     let cache = &mut Cache::default();
     let post = site.run(0, Operation::post(text("hello")));
     site.run_all((1..=20).map(|who| (who, mark(Collection::Like, &post))));

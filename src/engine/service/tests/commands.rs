@@ -30,7 +30,6 @@ const CAT: u8 = 3;
 
 fn empty(name: &str, wall: u64) -> Host {
     let mut host = Host::new(name, wall);
-    host.write(Write::RaiseVersion(9));
     host.rules.source = Source::Gateway;
     host
 }
@@ -184,7 +183,6 @@ fn the_primary_checks_the_role_of_the_account_that_a_gateway_names_in_an_operato
         assert_eq!(host.rows, before);
         code
     };
-    host.write(Write::RaiseVersion(10));
     for (id, who, role) in [("a", ANN, Role::Admin), ("b", BOB, Role::Moderator)] {
         let (event, grant) = Role::change(user(who), Some(role));
         perform(&mut host, operator_key(), id, Action::Moderate(vec![event], vec![grant])).unwrap();

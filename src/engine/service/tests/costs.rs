@@ -99,6 +99,8 @@ const LINEAR: &[(&[&str], &[&str])] = &[
     // Each post is compared with every keyword.
     (&["at", "one", "versions", "thread", "search", "hashtag", "by", "profile posts"], &["filters"]),
     (&["home", "home with history", "public", "readable"], &["filters"]),
+    // Each account that has boosted the post is notified.
+    (&["edit"], &["boosts"]),
     // The post names all of its author's exclusions.
     (&["post privately"], &["blocks"]),
     // These write one batch, and leave the rest to background steps.
@@ -108,7 +110,7 @@ const LINEAR: &[(&[&str], &[&str])] = &[
 
 /// A site on which account 0 has a post with a poll, a friend, a list and a filter.
 fn community(accounts: u32) -> (Site, PostId) {
-    let mut site = Site::new(10, accounts);
+    let mut site = Site::new(accounts);
     let filter = FilterSettings { title: "words".into(), contexts: vec![FilterContext::Home], ..Default::default() };
     let list = ListSettings { title: "friends".into(), ..Default::default() };
     let member = ListMember { account: user(1) };
@@ -213,7 +215,7 @@ fn a_mute_costs_the_same_however_often_it_was_repeated() {
 
 #[test]
 fn an_imported_follow_or_like_visits_few_rows() {
-    let mut site = Site::at("a", 14);
+    let mut site = Site::at("a");
     site.host.wall = Wall(THEN + THEN / 10);
     site.run_all((0..=100).map(|who| (who, register(who))));
     let post = site.run(100, Operation::post(text("hello")));

@@ -39,12 +39,12 @@ fn one_of_each() -> [Entry; 4] {
     ]
 }
 
-/// A `Setting` is stored as the index of its variant. Reordering the variants would change the meaning of stored rows.
+/// A `Collection` is stored as the index of its variant. Reordering the variants would change the meaning of stored rows.
 #[test]
 fn settings_have_these_numbers() {
     let numbered = (0..=u8::MAX).map_while(|number| crate::replica::rows::decode::<Collection>(&[number]));
     let names: Vec<_> = numbered.map(|setting| format!("{setting:?}")).collect();
-    let recorded = "Join Like Boost Bookmark Pin Mute Block DisplayName About NotificationsRead Device DeviceCode DeviceName \
+    let recorded = "Follow Like Boost Bookmark Pin Mute Block DisplayName About NotificationsRead Device DeviceCode DeviceName \
                     Password App Preferences HomeRead NotificationsCleared FollowTag Invite Suspend Remove";
     assert!(names.join(" ").starts_with(recorded), "{names:?}");
 }
@@ -147,12 +147,14 @@ fn host_metadata_has_these_bytes() {
         row("epoch", "01"),
         // The wall clock in microseconds (18), and 12 bits of counter, of which the lowest name the host.
         row("hlc", "87c004"),
-        row("kinds", "01"),
+        row("kinds", "11"),
+        row("m", ""),
         row("origin", H1),
         // The last seq summed up, and the sum over the log's entries so far.
         of_origin("p", "01d1a6d4abb9d689e6d8b18b8eb9e484caebea01"),
         of_origin("v", "01"),
-        row("writer", "0150 01 01"),
+        row("wave rules 3", "80a004"),
+        row("writer", "0150 01 12"),
     ];
     assert_eq!(found, expected);
 }

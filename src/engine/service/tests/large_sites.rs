@@ -28,9 +28,8 @@ use gaggle_protocol::model::users::selection::{AccountOrigin, Selection};
 use gaggle_protocol::order::Timestamp;
 
 fn site() -> Site {
-    let mut site = Site::at("a", 14);
+    let mut site = Site::at("a");
     site.host = connected();
-    site.host.write(Write::RaiseVersion(14));
     site.settle();
     site
 }
@@ -113,7 +112,6 @@ fn reads_cost_no_more_at_ten_times_the_size_and_find_what_a_scan_finds() {
     // The first size gets its indexes from the build, and the second from each write.
     let [small, large] = [0..40, 40..400].map(|numbers| {
         grow(&mut site.host, &root, numbers);
-        site.host.write(Write::RaiseVersion(15));
         site.settle();
         site.assert_exact();
         let mut scanning = site.copy();

@@ -17,7 +17,6 @@ use crate::service::testing::federation::{NOW, Remote};
 use crate::service::testing::scale::{Site, key, name, text};
 use crate::social::tables::derived::{PREFIX, STATE_KEY};
 use crate::social::tables::schema::Entry;
-use gaggle_base::capability;
 use gaggle_base::id::{EntryId, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::Readers;
@@ -46,7 +45,7 @@ struct Seeded {
 impl Seeded {
     /// In each round, some account posts, and a local one follows and likes.
     fn new(is_remote: fn(u32) -> bool, rounds: u32) -> Self {
-        let site = Site::at("a", capability::VERSION);
+        let site = Site::at("a");
         let random = ChaCha8Rng::seed_from_u64(1);
         let mut seeded = Self { site, random, last: Seq::ZERO, users: Vec::new() };
         (0..ACCOUNTS).for_each(|who| seeded.register(who, is_remote));

@@ -4,7 +4,7 @@ use crate::replica::rows::Table;
 use crate::replica::snapshot::Part;
 use crate::service::Write;
 use crate::service::salvage::Wanted;
-use crate::service::testing::club::{ANN, club, new_post, replica_of, text, upgraded};
+use crate::service::testing::club::{ANN, club, new_post, replica_of, text};
 use crate::service::testing::host::Host;
 use crate::service::testing::salvage::{Row, carve, rows_of, salvage};
 use gaggle_protocol::model::collection::Collection;
@@ -35,8 +35,8 @@ fn every_write_survives_the_loss_of_any_one_table() {
     for lost in Table::ALL {
         let (host, mut peer, mut rows) = history();
         rows.retain(|(table, ..)| *table != lost);
-        assert_eq!([salvage(&mut peer, &rows), salvage(&mut peer, &rows)], [7, 0], "{lost:?}");
-        assert_eq!(peer.rows.merged(), host.rows.merged(), "{lost:?}");
+        assert_eq!([salvage(&mut peer, &rows), salvage(&mut peer, &rows)], [8, 0], "{lost:?}");
+        assert_eq!(peer.rows.of_users(), host.rows.of_users(), "{lost:?}");
         assert!(peer.store_state().vector.covers(&host.store_state().vector));
     }
 }
@@ -47,7 +47,7 @@ fn two_damaged_stores_make_a_whole_one() {
     let without = |word: &[u8]| {
         Vec::from_iter(rows.iter().filter(|row| !row.2.windows(word.len()).any(|part| part == word)).cloned())
     };
-    let mut filled = upgraded("c", 5_000);
+    let mut filled = Host::new("c", 5_000);
     let mut next = Some(Vec::new());
     let vector = host.store_state().vector;
     while let Some(at) = next {
@@ -57,5 +57,5 @@ fn two_damaged_stores_make_a_whole_one() {
     }
     assert_eq!(filled.sees(ANN, Timeline::By("ann".into())), ["final"]);
     assert_eq!(salvage(&mut filled, &without(b"final")), 1);
-    assert_eq!(filled.rows.merged(), host.rows.merged());
+    assert_eq!(filled.rows.of_users(), host.rows.of_users());
 }

@@ -174,9 +174,9 @@ proptest! {
             prop_assert_eq!(all.write(Write::Batch(batch(host, 1, &own))), WriteOutcome::Done);
             prop_assert_eq!(some.write(Write::Batch(batch(host, 1, &own[..held.min(own.len())]))), WriteOutcome::Done);
         }
-        let before = some.rows.merged();
+        let before = some.rows.of_users();
         prop_assert_eq!(some.write(Write::Snapshot(unfinished_snapshot(&all))), WriteOutcome::Done);
         sweep(&mut some);
-        prop_assert_eq!(some.rows.merged(), before);
+        prop_assert_eq!(some.rows.of_users(), before);
     }
 }

@@ -21,7 +21,6 @@ const UNTIL: Wall = Wall(1_000_000_000);
 
 fn site() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(9));
     host.rules.registration = Registration::Invite;
     host
 }

@@ -1,6 +1,6 @@
 //! What blocks and mutes hide, and what they must not hide.
 
-use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, current_club, mark, new_post, reply, text};
+use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, mark, new_post, reply, text};
 use crate::service::testing::host::refused;
 use gaggle_base::error::ErrorCode;
 use gaggle_protocol::model::collection::Collection;
@@ -13,7 +13,7 @@ use gaggle_protocol::model::users::personal::FollowOptions;
 #[test]
 fn a_blocked_user_adds_no_text_below_the_blockers_post() {
     for visibility in [Visibility::Public, Visibility::Private] {
-        let mut host = current_club();
+        let mut host = club();
         let root = host.publish(ANN, new_post(visibility, "root"));
         let first = host.publish(BOB, reply(&root, Visibility::Public, "first"));
         let second = host.publish(BOB, reply(&first, Visibility::Public, "second"));
@@ -38,7 +38,7 @@ fn a_boost_that_home_omits_does_not_suppress_another() {
         (DAN, Operation::set_account(Collection::Block, "bob", Value::On)),
         (DAN, Operation::set_account(Collection::FollowOptions, "bob", no_boosts)),
     ] {
-        let mut host = current_club();
+        let mut host = club();
         host.run(DAN, Operation::follow("cat"));
         host.run(who, op);
         let post = host.publish(ANN, new_post(Visibility::Public, "news"));
@@ -50,7 +50,7 @@ fn a_boost_that_home_omits_does_not_suppress_another() {
 
 #[test]
 fn a_muted_profile_shows_its_posts_and_a_blocked_one_does_not() {
-    let mut host = current_club();
+    let mut host = club();
     let other = host.publish(ANN, new_post(Visibility::Public, "other"));
     host.publish(BOB, new_post(Visibility::Public, "own"));
     host.run(BOB, mark(Collection::Boost, &other));

@@ -84,7 +84,7 @@ fn mark(collection: Collection, value: Value) -> Operation {
 /// Hosts that hold two accounts and a post.
 fn cluster() -> [Host; 3] {
     let mut hosts = ["a", "b", "c"].map(|name| Host::new(name, NOW));
-    hosts.iter_mut().for_each(|host| drop(host.commit(vec![Write::RaiseVersion(10), Write::Index])));
+    hosts.iter_mut().for_each(|host| drop(host.commit(vec![Write::Index])));
     hosts[0].register(ANN, "ann");
     hosts[0].register(BOB, "bob");
     request(&mut hosts[0], ANN, &"post".parse().unwrap(), post()).unwrap();
@@ -177,14 +177,13 @@ fn an_overwritten_record_shrinks_to_one_write_and_a_cutoff_in_bounded_steps() {
 }
 
 #[test]
-fn nothing_is_removed_before_the_upgrade_or_before_every_host_holds_the_later_write() {
+fn nothing_is_removed_before_every_host_holds_the_later_write() {
     let mut host = Host::new("a", NOW);
     host.register(BOB, "bob");
     run(&mut host, BOB, marker(0));
     let stable = host.store_state().vector;
     (1..5).for_each(|number| drop(run(&mut host, BOB, marker(number))));
-    assert_eq!(compact_after(&mut host, 9), 0);
-    host.write(Write::RaiseVersion(10));
+    host.wall.0 += 9 * gaggle_base::time::micros(gaggle_base::time::DAY);
     host.write(Write::Compact(CompactionStep::first(host.wall, stable)));
     assert_eq!(values(&host, Collection::HomeRead, &RecordKey::Own).len(), 5);
 }
@@ -220,8 +219,6 @@ fn the_ip_address_of_a_sign_up_leaves_every_host_after_30_days() {
         rows.any(|(_, row)| row.windows(IP.len()).any(|bytes| bytes == IP))
     };
     let [mut a, mut b, _] = cluster();
-    a.write(Write::RaiseVersion(14));
-    b.write(Write::RaiseVersion(14));
     let op =
         Operation::set(Collection::SignUpAddress, RecordKey::Id(user(BOB)), Value::of(&std::net::IpAddr::from(IP)));
     let id = uuid_at(a.wall.0, 0).into();

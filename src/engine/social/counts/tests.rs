@@ -14,7 +14,7 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 #[test]
 fn a_suspension_or_an_unlock_of_a_large_account_is_counted_in_bounded_steps() {
-    let mut site = Site::new(10, 401);
+    let mut site = Site::new(401);
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
     site.run_all((1..=400).map(|who| (who, Operation::follow(name(0)))));
     let following =
@@ -42,7 +42,7 @@ fn a_suspension_or_an_unlock_of_a_large_account_is_counted_in_bounded_steps() {
 
 #[test]
 fn counts_omit_suspended_accounts_and_restricted_replies_at_once() {
-    let mut site = Site::new(10, 3);
+    let mut site = Site::new(3);
     let post = site.run(0, with_poll());
     for who in [1, 2] {
         let reply = NewPost { reply_to: Some(post.clone()), ..NewPost::new(text("so")) };
@@ -65,7 +65,7 @@ fn counts_omit_suspended_accounts_and_restricted_replies_at_once() {
 
 #[test]
 fn a_thread_finds_the_replies_between_floods_without_scanning_them() {
-    let mut site = Site::new(10, 3);
+    let mut site = Site::new(3);
     let post = site.run(0, Operation::post(text("first")));
     let flood = |site: &mut Site, count| site.run_all(vec![(1, Operation::reply(post.clone(), text("flood"))); count]);
     flood(&mut site, 100);
@@ -84,7 +84,7 @@ fn a_thread_finds_the_replies_between_floods_without_scanning_them() {
 
 #[test]
 fn a_long_conversation_hides_no_other_and_keeps_their_order() {
-    let mut site = Site::new(10, 5);
+    let mut site = Site::new(5);
     for (who, count) in [(3, 1), (1, 1), (4, 1), (2, 200)] {
         site.run_all(vec![(who, Operation::direct(vec![name(0)], text("hello"))); count]);
     }
@@ -96,7 +96,7 @@ fn a_long_conversation_hides_no_other_and_keeps_their_order() {
 
 #[test]
 fn a_revocation_ends_earlier_codes_and_the_last_device_stays() {
-    let mut site = Site::new(10, 1);
+    let mut site = Site::new(1);
     let offer = |code| (0, Operation::offer_code(code, gaggle_base::time::Wall(60_000_000)).unwrap());
     let log_in = |who, code| (who, Operation::add_device(name(0), text(code)));
     site.run_all([offer("one"), log_in(1, "one"), offer("two"), (0, Operation::revoke_device(user(1)))]);
@@ -111,7 +111,7 @@ fn a_revocation_ends_earlier_codes_and_the_last_device_stays() {
 
 #[test]
 fn a_limit_counts_the_records_that_exist() {
-    let mut site = Site::new(10, 1);
+    let mut site = Site::new(1);
     let max = limits::FEATURED_TAGS_MAX;
     let feature = |number: usize, value| {
         Operation::set(Collection::FeaturedTag, RecordKey::Tag(format!("tag{number}").parse().unwrap()), value)

@@ -36,9 +36,7 @@ fn correct(host: &mut Host) -> bool {
 /// A host that has corrected its dates, after another one wrote ten days ahead.
 fn corrected(write: impl Fn(&mut Host)) -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(10));
     let mut wrong = replica_of(&host);
-    wrong.write(Write::RaiseVersion(10));
     wrong.wall = Wall(NOW + 10 * DAY);
     wrong.publish(ANN, public("ahead"));
     write(&mut wrong);
@@ -100,8 +98,6 @@ fn clocks_that_are_behind_redate_no_history_and_expire_nothing() {
     }
     let before = dates(&host);
     host.wall = Wall(NOW - DAY);
-    assert!(!correct(&mut host), "older processes could not read it");
-    host.write(Write::RaiseVersion(10));
     assert_eq!(host.write(Write::CorrectClock(Wall(DAY))), WriteOutcome::Done, "1970");
     assert!(correct(&mut host));
     assert_eq!(dates(&host), before);

@@ -12,8 +12,8 @@ use crate::service::Write;
 use crate::service::testing::club::{ANN, ANONYMOUS, BOB, CAT, mark, new_post, reply, text};
 use crate::service::testing::federation::newest;
 use crate::service::testing::federation::{
-    BASE, DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, indexed, parse, rows_of_version_11,
-    site, snapshot_parts, upgraded,
+    BASE, DAY, EVE, FAY, NOW, Remote, connected, current, expire, indexed, parse, rows_of_version_11, site,
+    snapshot_parts,
 };
 use crate::service::testing::host::{Host, key, refused, user};
 use crate::social::counts;
@@ -202,7 +202,7 @@ fn a_hidden_post_is_as_unknown_as_one_that_the_host_lacks() {
 
 #[test]
 fn the_largest_post_and_edit_leave_space_for_the_largest_version_vector() {
-    let mut host = upgraded(connected());
+    let mut host = connected();
     let names = Vec::from_iter((0..limits::POST_RECIPIENTS_MAX).map(|number| format!("u{number}")));
     names.iter().for_each(|name| host.meet(Remote(name)));
     let [parent, quote] = ["p", "q"].map(|letter| {
@@ -306,7 +306,7 @@ fn a_remote_post_is_edited_at_the_date_that_its_server_states() {
 
 #[test]
 fn search_finds_the_end_of_a_long_post_with_and_without_the_index() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     host.store_with(
         EVE,
         EVE.note("long", "start"),
@@ -327,7 +327,6 @@ fn long_post() -> RemoteContent {
 #[ignore = "prints a new fixture"]
 fn print_fixture() {
     let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
-    host.write(Write::RaiseVersion(12));
     expire(&mut host);
     host.store(EVE, "new", |_| {});
     host.receive(EVE, Received::Undo(EVE.url("like"), None));

@@ -1,7 +1,6 @@
 //! The progress of a takeover, and the batches of its passes.
 
 use super::*;
-use crate::service::Write;
 use crate::service::testing::federation::{BASE, Remote, current, site, snapshot_parts};
 use crate::service::testing::host::Host;
 use crate::social::context::AdmissionRules;
@@ -18,7 +17,6 @@ use gaggle_protocol::model::requests::takeover::{FormerBatch, replaceable_id};
 #[test]
 fn a_site_is_taken_over_only_once() {
     let mut host = site();
-    host.write(Write::RaiseVersion(17));
     host.rules = AdmissionRules::of_import();
     let first = Takeover {
         actor: FormerAccount::default(),
@@ -41,7 +39,6 @@ fn a_site_is_taken_over_only_once() {
 /// A host on which a pass with the id of nobody has registered Ann.
 fn in_pass() -> Host {
     let mut host = site();
-    host.write(Write::RaiseVersion(17));
     host.rules = AdmissionRules::of_import();
     let takeover = Takeover {
         actor: FormerAccount::default(),

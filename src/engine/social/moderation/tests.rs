@@ -183,7 +183,6 @@ fn users_can_delete_only_their_own_account() {
         (vec![], "ann carl".into())
     );
     assert_eq!(refused(host.try_ask(2, "j", suspend("bob", Value::Off))), ErrorCode::Suspended, "for good");
-    host.write(Write::RaiseVersion(3));
     let back = host.try_ask_by(operator_key(), "back", Operation::lockout(user(2)).unwrap()).unwrap_err();
     assert_eq!(back.message, "this account was deleted");
 }

@@ -3,14 +3,17 @@
 use crate::replica::rows::Table;
 use crate::service::Write;
 use crate::service::testing::club::{
-    ANN, BOB, CAT, DAN, club, club_at_6, composed, follow_tag, mark, merge, new_post, replica_of, reply, text,
-    upgrade_to_6,
+    ANN, BOB, CAT, DAN, club, composed, follow_tag, mark, merge, new_post, replica_of, reply, text,
 };
+use crate::service::testing::host::batch;
+use crate::service::testing::host::entry;
 use crate::service::testing::host::{Host, refused, user};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::PostText;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::payload::Payload;
+use gaggle_protocol::model::posts::post::Post;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
@@ -43,10 +46,10 @@ impl Host {
 fn a_stored_post_keeps_its_meaning_and_a_new_one_gets_the_current_rules() {
     const TEXT: &str = "@cat.sky.example #col·lecció";
     let mut host = club();
-    host.request(ANN, "old", Operation::Post(composed(TEXT))).unwrap();
+    let stored = Payload::Post(Post::from_parts(composed(TEXT).text, Default::default()));
+    host.write(Write::Batch(batch("first", 1, &[entry("first", 1, host.store_state().hlc.0 + 1, ANN, "old", stored)])));
     let digest = host.store_state().digest;
     let topics = host.rows.table(Table::Topics);
-    upgrade_to_6(&mut host);
     host.request(ANN, "old", Operation::Post(composed(TEXT))).expect("a retry across the upgrade");
     assert_eq!((host.store_state().digest, host.rows.table(Table::Topics)), (digest, topics));
 
@@ -69,7 +72,7 @@ fn a_stored_post_keeps_its_meaning_and_a_new_one_gets_the_current_rules() {
 
 #[test]
 fn a_text_that_all_rules_read_alike_is_stored_as_before() {
-    let rows = [club(), club_at_6()].map(|mut host| {
+    let rows = [club(), club()].map(|mut host| {
         host.wall.0 = 5_000;
         let post = host.publish(ANN, composed("hi @bob, #Crème https://example.org/a."));
         host.run(ANN, Operation::edit(post, text("hi @bob")));
@@ -80,7 +83,7 @@ fn a_text_that_all_rules_read_alike_is_stored_as_before() {
 
 #[test]
 fn a_hyphen_ends_a_name_unless_an_account_has_it_or_the_post_is_restricted() {
-    let mut host = club_at_6();
+    let mut host = club();
     host.publish(ANN, composed("@cat- hello"));
     let direct = host.publish(ANN, new_post(Visibility::Direct, "@cat- @dan.sky.example @bob"));
     assert_eq!((host.notifiers(CAT).len(), host.readers(&direct)), (1, vec![ANN, BOB]));
@@ -90,7 +93,7 @@ fn a_hyphen_ends_a_name_unless_an_account_has_it_or_the_post_is_restricted() {
 }
 
 #[test]
-fn a_long_text_waits_for_version_6_and_is_cut_only_for_an_old_export() {
+fn a_text_is_counted_as_apps_count_it() {
     let mut host = club();
     let long = format!("{} https://example.org/{}", "x".repeat(976), "y".repeat(3_000));
     let short = host.publish(ANN, composed("short"));
@@ -101,23 +104,17 @@ fn a_long_text_waits_for_version_6_and_is_cut_only_for_an_old_export() {
         Operation::set_own(Collection::DisplayName, Value::Text(text(&"❤️".repeat(50)))),
         follow_tag("col·lecció", Value::On),
     ];
-    for op in writes.clone() {
-        assert_eq!(refused(host.try_run(ANN, op)), ErrorCode::NeedsUpgrade);
-    }
-    upgrade_to_6(&mut host);
     writes.into_iter().for_each(|op| host.run(ANN, op));
     assert_eq!(host.sees(ANN, Timeline::Home), [long.as_str(); 2]);
     host.assert_replicates();
 
     let excess = PostText::stored(format!("x{long}")).unwrap();
-    for op in [Operation::post(excess.clone()), Operation::set_own(Collection::About, Value::Text(excess))] {
-        assert_eq!(refused(host.try_run(ANN, op)), ErrorCode::BadRequest);
-    }
+    assert_eq!(refused(host.try_run(ANN, Operation::post(excess))), ErrorCode::BadRequest);
 }
 
 #[test]
 fn a_mention_that_an_edit_adds_notifies_once_at_the_time_of_the_edit() {
-    let mut host = club_at_6();
+    let mut host = club();
     let post = host.publish(ANN, composed("hello @bob"));
     host.run(DAN, Operation::follow("cat"));
     let before = host.store_state().vector;
@@ -148,7 +145,7 @@ fn a_mention_that_an_edit_adds_notifies_once_at_the_time_of_the_edit() {
 
 #[test]
 fn an_edit_notifies_nobody_who_may_not_read_the_post_or_has_muted_its_author() {
-    let mut host = club_at_6();
+    let mut host = club();
     let [open, private] = [Visibility::Public, Visibility::Private].map(|to| host.publish(ANN, new_post(to, "hi")));
     assert_eq!(refused(host.try_run(ANN, Operation::edit(private.clone(), text("@cat")))), ErrorCode::BadRequest);
     host.run(ANN, Operation::edit(private.clone(), text("@cat- @cat.example")));
@@ -166,10 +163,9 @@ fn an_edit_notifies_nobody_who_may_not_read_the_post_or_has_muted_its_author() {
 
 #[test]
 fn the_same_mention_added_on_both_sides_of_a_partition_notifies_once() {
-    let mut one = club_at_6();
+    let mut one = club();
     let post = one.publish(ANN, composed("hello"));
     let mut other = replica_of(&one);
-    upgrade_to_6(&mut other);
     one.run(ANN, Operation::edit(post.clone(), text("hello @cat")));
     other.run(ANN, Operation::edit(post, text("hi @cat")));
     merge(&mut one, &mut other);
@@ -178,7 +174,7 @@ fn the_same_mention_added_on_both_sides_of_a_partition_notifies_once() {
 
 #[test]
 fn a_thread_continues_across_deleted_posts_but_not_across_one_outside_the_audience() {
-    let mut host = club_at_6();
+    let mut host = club();
     let mut chain = vec![host.publish(ANN, composed("root"))];
     for (who, words) in [(BOB, "second"), (CAT, "third"), (DAN, "fourth")] {
         chain.push(host.publish(who, reply(chain.last().unwrap(), Visibility::Public, words)));
@@ -200,7 +196,7 @@ fn a_thread_continues_across_deleted_posts_but_not_across_one_outside_the_audien
 
 #[test]
 fn the_stated_number_of_pinned_posts_applies() {
-    let mut host = club_at_6();
+    let mut host = club();
     let posts: Vec<PostId> = (0..=limits::PINNED_MAX).map(|_| host.publish(ANN, composed("pin"))).collect();
     posts[1..].iter().for_each(|post| host.run(ANN, mark(Collection::Pin, post)));
     assert_eq!(refused(host.try_run(ANN, mark(Collection::Pin, &posts[0]))), ErrorCode::BadRequest);

@@ -2,9 +2,7 @@
 
 use crate::replica::keys::Timestamp;
 use crate::service::Write;
-use crate::service::testing::club::{
-    ANN, BOB, CAT, club, club_at_6, composed, current_club, follow_tag, mark, new_post, page, reply, text, upgrade_to_6,
-};
+use crate::service::testing::club::{ANN, BOB, CAT, club, composed, follow_tag, mark, new_post, page, reply, text};
 use crate::service::testing::host::{Host, refused, user};
 use crate::social::search::scan::Scan;
 use crate::social::tables::view::View;
@@ -27,7 +25,7 @@ fn found(host: &Host, who: u8, search: &str) -> String {
 
 #[test]
 fn operators_select_posts() {
-    let mut host = current_club();
+    let mut host = club();
     let public = |words| new_post(Visibility::Public, words);
     let first = host.publish(ANN, public("one wild geese #tag"));
     host.wall.0 += micros(DAY);
@@ -71,7 +69,7 @@ fn operators_select_posts() {
 
 #[test]
 fn operators_reveal_nothing_hidden() {
-    let mut host = current_club();
+    let mut host = club();
     let message = host.publish(ANN, new_post(Visibility::Direct, "secret @bob"));
     host.publish(BOB, reply(&message, Visibility::Public, "open"));
     assert_eq!([BOB, CAT].map(|who| found(&host, who, "from:ann")), ["secret", ""]);
@@ -82,7 +80,7 @@ fn operators_reveal_nothing_hidden() {
 
 #[test]
 fn a_scan_that_stops_at_its_limit_continues_without_a_gap() {
-    let mut host = current_club();
+    let mut host = club();
     for number in 0..20 {
         host.publish(
             ANN,
@@ -134,7 +132,6 @@ fn all_spellings_of_a_hashtag_are_one_whenever_they_were_stored() {
     let before = host.store_state().vector;
     let all = ["#crème", "#Creme #CRÈME", "＃ｃｒｅｍｅ", "#cre\u{300}me\u{323}\u{301}"];
     host.publish(ANN, composed(all[0]));
-    upgrade_to_6(&mut host);
     for words in all[1..].iter().chain(&["#crèmes #crem #ecreme", "#Straße", "#ｶﾞｲﾄﾞ", "#カイト"]) {
         host.publish(ANN, composed(words));
     }
@@ -164,7 +161,7 @@ fn all_spellings_of_a_hashtag_are_one_whenever_they_were_stored() {
 
 #[test]
 fn searches_fold_and_match_the_starts_of_words() {
-    let mut host = club_at_6();
+    let mut host = club();
     let texts = ["Grüße aus München", "tomorrow", "Rowing 😀", "東京都庁でＲｕｓｔ", "Łódź"];
     let posts = texts.map(|words| host.publish(ANN, composed(words)));
     let warning =

@@ -3,8 +3,8 @@
 //! `tests/formats/wire-1.txt` holds them, a line each, in hex. This build must write them, and read them back. The file is
 //! released and never changes: a new message gets a new version and a file of its own.
 
-mod previous;
 mod tagged;
+mod translated;
 mod v10;
 mod v10_alerts;
 mod v10_social;
@@ -56,6 +56,18 @@ use gaggle_base::id::{Digest, EntryId, Epoch, HostId, Origin, ProcessId, Seq, Se
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_base::topology::{AckLevel, Role};
 
+/// The starts of the lines of the earlier client protocol in `wire-1.txt`.
+const EARLIER_PROTOCOL: &[&str] = &[
+    "question ",
+    "client Request.Write",
+    "client Request.Import",
+    "client Request.List",
+    "client Request.Timeline",
+    "client Follow",
+    "server Response.Answer",
+    "feed Items",
+];
+
 /// Checks that bytes decode to the message of a sample.
 type Reads = Box<dyn Fn(&[u8]) -> bool>;
 
@@ -80,6 +92,11 @@ fn sample<T: Serialize + DeserializeOwned + PartialEq + 'static>(name: &str, mes
     let line = format!("{name} {}", hex(&convert::encode(&message)));
     let reads = move |bytes: &[u8]| frame::decode_body::<T>(bytes).as_ref() == Ok(&message);
     Sample { line, reads: Box::new(reads) }
+}
+
+/// An error as a client of the last release gets it.
+fn untyped(reason: gaggle_base::error::Reason) -> Refusal {
+    Refusal { reason: None, ..reason.into() }
 }
 
 fn host() -> HostId {
@@ -331,7 +348,7 @@ fn check_except(file: &str, retired: &[&str], samples: Vec<Sample>) {
 #[test]
 fn every_message_encodes_to_its_golden_bytes_and_decodes_from_them() {
     let samples = [peers(), heartbeats(), clients(), servers()].into_iter().flatten().collect();
-    check_except("wire-1.txt", previous::EARLIER_PROTOCOL, samples);
+    check_except("wire-1.txt", EARLIER_PROTOCOL, samples);
 }
 
 #[test]

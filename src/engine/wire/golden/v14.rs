@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{check, host, sample};
 use crate::wire::client::{ClientFrame, Request, RequestBody};
-use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::error::Reason;
 use gaggle_base::id::{EntryId, Origin, RequestId, Seq, SessionToken};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::requests::act::{ActTerms, Predecessors};
@@ -28,8 +28,8 @@ fn version_14_has_its_golden_bytes() {
     let samples = vec![
         sample("ClientFrame.Act", ClientFrame::Act(request, terms)),
         sample("Query.RequestDate", RequestBody::Query(Query::Personal(PersonalQuery::RequestDate(id)))),
-        sample("Reason.LeaseExpired", Refusal::from(Reason::LeaseExpired)),
-        sample("Reason.Overtaken", Refusal::from(Reason::Overtaken)),
+        sample("Reason.LeaseExpired", super::untyped(Reason::LeaseExpired)),
+        sample("Reason.Overtaken", super::untyped(Reason::Overtaken)),
     ];
     check("wire-14.txt", samples);
 }

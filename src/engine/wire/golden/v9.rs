@@ -96,7 +96,8 @@ fn responses() -> Vec<Sample> {
         sample("Health.starting", Response::Health(Box::new(status()), health)),
     ];
     // Later reasons belong in the file of their version.
-    samples.extend(Reason::ALL[..9].iter().map(|reason| sample(&format!("Reason.{reason:?}"), Refusal::from(*reason))));
+    samples
+        .extend(Reason::ALL[..9].iter().map(|reason| sample(&format!("Reason.{reason:?}"), super::untyped(*reason))));
     samples
 }
 

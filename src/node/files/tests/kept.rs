@@ -51,9 +51,7 @@ fn a_redraft_keeps_files_for_a_day_under_a_new_id() {
 }
 
 #[test]
-fn a_redraft_needs_version_9_and_keeps_nothing_of_a_removed_post() {
-    let (mut world, post) = with_post(8);
-    assert_eq!(delete_for_redraft(&mut world, post), Err(ErrorCode::NeedsUpgrade));
+fn a_redraft_keeps_nothing_of_a_removed_post() {
     let (mut world, post) = with_post(9);
     world.request(0, world.end(0)).unwrap();
     world.request_as(operator_key(), 0, Operation::set_post(Collection::Remove, post.clone(), Value::On)).unwrap();

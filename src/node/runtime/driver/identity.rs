@@ -10,7 +10,7 @@ use gaggle_base::id::{ClientId, FeedId};
 use gaggle_engine::mesh::io::{Input, Rank};
 use gaggle_engine::mesh::share::Share;
 use gaggle_engine::replica::rows::Rows;
-use gaggle_engine::social::named_speaker;
+use gaggle_engine::service::named_speaker;
 use gaggle_engine::wire::client::RequestBody::{Execute, Perform, PreviousQuery, PreviousWrite, Query};
 
 /// How long a key's account is cached. After that, a revoked key no longer uses its former owner's share of resources.

@@ -21,7 +21,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{ClientId, FeedId};
 use gaggle_base::limits;
 use gaggle_engine::mesh::io::{Input, Rank};
-use gaggle_engine::wire::client::{ClientFrame, FeedFrame, RequestBody};
+use gaggle_engine::wire::client::{ClientFrame, FeedFrame};
 use gaggle_engine::wire::frame::{self, FrameError};
 use gaggle_net::{CloseCode, FrameReader, FrameWriter, Link, ReadError};
 

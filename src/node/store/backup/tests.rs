@@ -35,6 +35,7 @@ fn store(posts: u64, chars: usize) -> MemoryStore {
     );
     let jobs = jobs.into_iter().map(|job| (WriteId(1), job)).collect();
     store.commit(epoch, Wall(1_000_000), jobs).unwrap();
+    store.write(crate::store::suite::formats::reset_version).unwrap();
     store
 }
 

@@ -55,7 +55,6 @@ fn a_store_is_kept_if_its_clone_is_damaged_too_new_or_lacks_its_writes() {
         (try_clone(VERSION, |_, _| {}, flip), "damaged row in Log"),
         (try_clone(VERSION, add_row, |_| {}), "rows are missing or outdated"),
         (try_clone(VERSION + 1, |_, _| {}, |_| {}), "cannot be cloned"),
-        (try_clone(14, |_, _| {}, |_| {}), "cannot be cloned"),
         (try_clone(VERSION, |_, own| fill(own, 2, VERSION), |_| {}), "other writes"),
     ] {
         assert!(result.as_ref().is_err_and(|error| error.contains(reason)), "{reason}: {result:?}");

@@ -126,6 +126,16 @@ fn fill(store: &LmdbStore) {
     commit(store, epoch, 8 * day + 10_000_000, ask(1, "a-4", Operation::post("kept".parse().unwrap())));
     let keep = RetentionLimits { since: Hlc::at(Wall(8 * day + 5_000_000)), posts: None, rows_min: 1 };
     commit(store, epoch, 9 * day, Write::Trim(keep));
+    store.change(&mut reset_version).unwrap();
+}
+
+/// Gives a store the cluster version of the recorded ones, without the local marks that later versions add.
+#[expect(clippy::unnecessary_wraps, reason = "it is a batch")]
+pub(in crate::store) fn reset_version(rows: &mut dyn RowsMut) -> Result<(), super::Fenced> {
+    rows.put(Table::Meta, b"kinds", &[1]);
+    rows.delete(Table::Meta, b"m");
+    rows.delete(Table::Meta, b"wave rules 3");
+    Ok(())
 }
 
 /// What people see, as lines of text.

@@ -114,15 +114,14 @@ fn lists_that_grow_at_their_ends_fill_their_blocks() {
 }
 
 #[test]
-fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
+fn a_released_store_is_packed_in_steps_once_its_cluster_version_allows_that() {
     let (_, dump) = from_text(include_str!("../../../../tests/formats/disk-1.txt"));
     let folder = tempfile::tempdir().unwrap();
-    let options = Options { journal: 0, plain_rows: 1, ..Options::default() };
+    let options = Options { journal: 0, plain_rows: 1, packed_since: 18, ..Options::default() };
     let open = || LmdbStore::open_with(folder.path(), &formats::identity(), options).unwrap();
     let store = open();
     dump.iter().for_each(|(table, key, stored)| store.put_raw(*table, key, stored));
     let epoch = store.take_epoch(&formats::mark()).unwrap().epoch;
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(12));
     let text = "x".repeat(900);
     let post = |number| formats::ask(1, &format!("n{number}"), Operation::post(text.parse().unwrap()));
     let posts = (0..500).map(|number| (super::WriteId(number), post(number))).collect();
@@ -137,7 +136,7 @@ fn a_released_store_is_packed_in_steps_once_the_cluster_version_is_13() {
     assert!(posts > 500);
     assert_eq!((store.format(), store.plain_rows(Table::Posts)), (1, posts), "an older process may share the store");
 
-    formats::commit(&store, epoch, 0, Write::RaiseVersion(13));
+    formats::commit(&store, epoch, 0, Write::RaiseVersion(18));
     assert_eq!(store.format(), 3);
     drop(store);
     let mut steps = 0;

@@ -44,7 +44,9 @@ fn blocked_ports_are_named_with_their_rules() {
     let next_step = "if it has a firewall, run `ufw allow 80,443/tcp && ufw allow 6101/udp` or `nft insert rule inet filter \
                      input tcp dport '{80,443}' accept && nft insert rule inet filter input udp dport '{6101}' accept` there";
     for outcome in [Dropped, Refused] {
-        assert_eq!(alarms("[acme]", &up, outcome, outcome), [Alarm::new("gateway_blocked", problem, next_step)]);
+        let kind = Some(gaggle_protocol::model::cluster::alert::AlarmKind::GatewayBlocked(host("b")));
+        let alarm = Alarm { kind, ..Alarm::new("gateway_blocked", problem, next_step) };
+        assert_eq!(alarms("[acme]", &up, outcome, outcome), [alarm]);
     }
     let looks_down = alarms("[acme]", &health("", &[("a", None)]), Open, Dropped);
     assert_eq!(looks_down[0].problem, "b cannot be reached from a on UDP 6101");

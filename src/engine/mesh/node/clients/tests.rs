@@ -254,6 +254,8 @@ fn only_gateways_receive_the_preferences_of_users() {
     };
     let reported = |rank| {
         let mut node = serving(rank);
+        let query = RequestBody::Query(Query::Profiles(vec!["ann".into()]));
+        node.handle_input(at(22), request_from(10, query), &mut Vec::new());
         let mut out = Vec::new();
         let result = Ok(QueryResponse::Profiles { profiles: vec![profile.clone()], next: None });
         let done = Input::Evaluated { client: ClientId(10), number: 1, epoch: Epoch(5), result };

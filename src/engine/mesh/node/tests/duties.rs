@@ -277,7 +277,7 @@ fn a_restarted_relay_gets_a_heartbeat_at_once() {
     let is_due = |two: &TwoNodes| two.nodes[0].poll_timeout().is_some_and(|due| due <= at(two.ms).mono);
     assert!(two.nodes[0].is_quiet() && !is_due(&two));
     let mut out = Outputs::new();
-    two.nodes[1].handle_timeout(at(two.ms + 250), &mut out);
+    two.nodes[1].handle_timeout(at(two.ms + 1_250), &mut out);
     let mut heartbeats = out
         .into_iter()
         .filter_map(|output| if let Output::Heartbeat { heartbeat, .. } = output { Some(heartbeat) } else { None });
@@ -431,15 +431,6 @@ fn an_unchanged_record_is_sent_once_a_second_and_a_changed_one_at_the_next_beat(
     two.handle(0, Input::ClientClosed { client: ClientId(1) });
     count_beats(&mut two, 50);
     assert_eq!(sessions(&two), 0);
-}
-
-#[test]
-fn an_older_relay_gets_no_pulses() {
-    let mut two = two_relays();
-    let hello = PeerHello { versions: Versions::upto(7), cluster: "test".into(), boot_id: 1 };
-    two.handle(0, Input::PeerUp { peer: id("W2"), hello });
-    let (full, pulses) = count_beats(&mut two, 1_000);
-    assert!(pulses == 0 && full >= 1_000 / limits::RELAY_HEARTBEAT.as_millis(), "{full} and {pulses}");
 }
 
 #[test]

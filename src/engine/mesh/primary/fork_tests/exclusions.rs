@@ -9,6 +9,8 @@ use super::*;
 use crate::replica::repair::{Finding, RepairQuery, RepairRequest, Span};
 use crate::replica::rows::{RowsMut, Table};
 use crate::social::tables::derived::{Derived, STATE_KEY};
+use crate::social::tables::schema::Entry;
+use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::Record;
 
 /// Follows Ann, and is never excluded.
@@ -73,6 +75,20 @@ impl Branch {
         }
     }
 
+    fn copy_log_without_exclusions(&mut self, other: &Self) {
+        let after = Vec::from_iter(self.held().iter());
+        for mut batch in read_log(&other.rows, &after, usize::MAX).batches {
+            for bytes in &mut batch.entries {
+                let mut entry = Entry::decode(bytes).unwrap();
+                if let Payload::Post(post) = &mut entry.payload {
+                    post.extension.restriction.iter_mut().for_each(|restriction| restriction.exclusions = None);
+                }
+                *bytes = entry.encode();
+            }
+            assert_eq!(self.write(Write::Batch(batch)), WriteOutcome::Done);
+        }
+    }
+
     /// One request, as a chunk of a repair or of a snapshot.
     fn chunk_with(&self, id: &RequestId) -> Vec<u8> {
         // The keys of requests begin with their id and a zero.
@@ -116,18 +132,25 @@ fn cases() -> impl Iterator<Item = (usize, usize)> {
     (0..NARROWINGS.len()).flat_map(|narrowing| (0..ROUTES.len()).map(move |route| (narrowing, route)))
 }
 
-/// Lets a post of the second branch, written at cluster version `version`, reach the first without the narrowing.
+/// Lets a post of the second branch reach the first without the narrowing.
 /// Returns both branches, a concurrent post of the first, its cursor before the arrival, and the restricted post.
-fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branch, PostId, VersionVector, PostId) {
+fn overtaken(
+    (narrowing, route): (usize, usize),
+    names_exclusions: bool,
+) -> (Branch, Branch, PostId, VersionVector, PostId) {
     let (mut ours, mut theirs) = fork_with_eve();
     NARROWINGS[narrowing](&mut ours, &mut theirs);
     let concurrent = ours.run(ANN, post(Visibility::Private, "concurrent"));
     ours.pad_to(&theirs);
     theirs.pad_to(&ours);
-    // No write lowers the version.
-    theirs.rows.put(Table::Meta, b"kinds", &gaggle_base::convert::encode(&version));
     let cursor = ours.held();
-    let secret = theirs.run(ANN, post(Visibility::Private, "secret"));
+    let mut written = theirs.clone();
+    let secret = written.run(ANN, post(Visibility::Private, "secret"));
+    if names_exclusions {
+        theirs = written;
+    } else {
+        theirs.copy_log_without_exclusions(&written);
+    }
     ROUTES[route](&mut ours, &theirs, &secret);
     (ours, theirs, concurrent, cursor, secret)
 }
@@ -135,8 +158,8 @@ fn overtaken((narrowing, route): (usize, usize), version: u16) -> (Branch, Branc
 #[test]
 fn every_case_catches_the_mutant_whose_posts_name_no_exclusions() {
     for case in cases() {
-        // Before version 10, they named none.
-        let (ours, .., secret) = overtaken(case, 9);
+        // Posts from before version 10 name none.
+        let (ours, .., secret) = overtaken(case, false);
         assert!(ours.shows(BOB, &secret), "{case:?}");
     }
 }
@@ -144,7 +167,7 @@ fn every_case_catches_the_mutant_whose_posts_name_no_exclusions() {
 #[test]
 fn no_route_shows_a_post_before_the_write_that_excludes_its_reader() {
     for case in cases() {
-        let (mut ours, theirs, concurrent, cursor, secret) = overtaken(case, 10);
+        let (mut ours, theirs, concurrent, cursor, secret) = overtaken(case, true);
         // The rows alone decide, so neither a failover nor time changes this.
         ours.compact_after_a_year();
         assert!(ours.shows(ANN, &secret) && ours.shows(BOB, &concurrent), "{case:?}");

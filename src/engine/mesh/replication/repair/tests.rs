@@ -48,7 +48,6 @@ impl Replica {
     fn new() -> Self {
         let mut replica = Self(Tables::default());
         service::take_epoch(&mut replica.0, &WriterMark { process: id("W1"), pid: 1, version: 1 });
-        replica.write(Write::RaiseVersion(10));
         replica
     }
 

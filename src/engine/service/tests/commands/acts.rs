@@ -21,12 +21,6 @@ use gaggle_protocol::model::requests::query::{Query, StreamKind};
 use gaggle_protocol::model::requests::response::{QueryResponse, StreamEvent};
 use gaggle_protocol::model::users::account::FollowState;
 
-pub(super) fn upgraded() -> Host {
-    let mut host = club();
-    host.write(Write::RaiseVersion(13));
-    host
-}
-
 pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> Result<Performed, Refusal> {
     let command = Action::Operations(vec![op]).into();
     let rules = host.rules.clone();
@@ -44,7 +38,7 @@ pub(super) fn act(host: &mut Host, id: &str, terms: ActTerms, op: Operation) -> 
 
 #[test]
 fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
-    let mut host = upgraded();
+    let mut host = club();
     let expired = ActTerms { not_after: Some(Wall(1)), ..ActTerms::default() };
     let error = act(&mut host, "a", expired, Operation::follow("bob")).unwrap_err();
     assert_eq!(error.reason, Some(Reason::LeaseExpired));
@@ -54,7 +48,7 @@ fn an_expired_lease_rejects_a_new_write_but_not_the_retry_of_a_stored_one() {
 
 #[test]
 fn repeats_are_stored_up_to_their_limit_and_keep_an_approval() {
-    let mut host = upgraded();
+    let mut host = club();
     let as_bob = |host: &mut Host, id, op| perform(host, key(BOB), id, Action::Operations(vec![op])).unwrap();
     as_bob(&mut host, "lock", Operation::set_own(Collection::Locked, Value::On));
     let follow = |host: &mut Host, number| {
@@ -68,16 +62,15 @@ fn repeats_are_stored_up_to_their_limit_and_keep_an_approval() {
 }
 
 #[test]
-fn older_clusters_and_other_clients_store_no_repeat() {
+fn only_an_act_stores_a_repeat() {
     let unfollow = || Operation::unfollow("bob");
-    assert_eq!(act(&mut club(), "a", ActTerms::default(), unfollow()).unwrap().created, 0);
-    assert_eq!(perform(&mut upgraded(), key(ANN), "a", Action::Operations(vec![unfollow()])).unwrap().created, 0);
-    assert_eq!(act(&mut upgraded(), "a", ActTerms::default(), unfollow()).unwrap().created, 1);
+    assert_eq!(perform(&mut club(), key(ANN), "a", Action::Operations(vec![unfollow()])).unwrap().created, 0);
+    assert_eq!(act(&mut club(), "a", ActTerms::default(), unfollow()).unwrap().created, 1);
 }
 
 #[test]
 fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
-    let mut host = upgraded();
+    let mut host = club();
     let keyed = ActTerms { is_keyed: true, ..ActTerms::default() };
     let text = |text: &str| Value::Text(text.parse().unwrap());
     let mut set =
@@ -94,21 +87,17 @@ fn a_keyed_retry_writes_each_record_once_whatever_its_value() {
 }
 
 #[test]
-fn a_post_that_two_hosts_accepted_before_the_upgrade_keeps_its_id() {
+fn a_post_that_two_hosts_accepted_gets_the_id_of_its_retry() {
     let mut hosts = [club(), empty("b", 50_000)];
     let [first, second] = &mut hosts;
     second.pull(first);
-    for (id, version) in [("app-old", 12), ("app-new", 13)] {
-        for (host, later) in [(&mut *first, 100_000), (&mut *second, 200_000)] {
-            host.write(Write::RaiseVersion(version));
-            host.wall = Wall(u64::from(version) * 1_000_000 + later);
-            act(host, id, ActTerms::default(), post("twice")).unwrap();
-        }
-        first.pull(second);
+    for (host, later) in [(&mut *first, 100_000), (&mut *second, 200_000)] {
+        host.wall = Wall(13_000_000 + later);
+        act(host, "app-new", ActTerms::default(), post("twice")).unwrap();
     }
-    let given = |id: &str| given_id::of(&first.rows, &PostId { author: user(ANN), request: id.parse().unwrap() });
-    let is_from_retry = |id, retried_at: u64| given(id).unwrap().wall() > Wall(retried_at - 50_000);
-    assert_eq!([is_from_retry("app-old", 12_200_000), is_from_retry("app-new", 13_200_000)], [false, true]);
+    first.pull(second);
+    let given = given_id::of(&first.rows, &PostId { author: user(ANN), request: "app-new".parse().unwrap() });
+    assert!(given.unwrap().wall() > Wall(13_150_000));
 }
 
 const SECOND: u64 = 1_000_000;
@@ -126,9 +115,8 @@ fn follows_bob(host: &Host) -> bool {
 
 #[test]
 fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_host() {
-    let mut slow = upgraded();
+    let mut slow = club();
     let mut other = empty("b", 2 * SECOND);
-    other.write(Write::RaiseVersion(13));
     other.pull(&slow);
     act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
     slow.wall = Wall(5 * SECOND);
@@ -154,7 +142,7 @@ fn a_write_that_commits_late_is_accepted_and_loses_to_a_later_act_at_another_hos
 
 #[test]
 fn a_late_write_is_rejected_only_if_it_may_undo_a_later_act() {
-    let mut host = upgraded();
+    let mut host = club();
     host.wall = Wall(3 * SECOND);
     let later = act(&mut host, "later", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
     let repeat = act(&mut host, "repeat", sent_at(2), Operation::follow("bob")).unwrap().accepted.unwrap();
@@ -171,7 +159,7 @@ fn a_late_write_is_rejected_only_if_it_may_undo_a_later_act() {
 
 #[test]
 fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
-    let mut host = upgraded();
+    let mut host = club();
     host.wall = Wall(20 * SECOND);
     assert_eq!(act(&mut host, "a", sent_at(9), post("text")).unwrap_err().reason, Some(Reason::LeaseExpired));
     assert_eq!(act(&mut host, "a", sent_at(10), post("text")).unwrap().accepted.unwrap().hlc.wall(), Wall(10 * SECOND));
@@ -182,7 +170,7 @@ fn a_write_is_not_dated_by_a_clock_that_has_jumped_or_by_a_client() {
 #[test]
 fn each_use_of_a_key_counts_for_its_lifetime_even_across_periods() {
     let key_lifetime = Some(std::time::Duration::from_secs(100));
-    let mut host = upgraded();
+    let mut host = club();
     let terms = ActTerms { is_keyed: true, key_lifetime, ..ActTerms::default() };
     let created = [10, 109, 190, 199, 289, 291, 299, 5_000].map(|second| {
         host.wall = Wall(second * SECOND);
@@ -198,11 +186,9 @@ fn late(arrived: u64, sent: u64) -> ActTerms {
 }
 
 /// Two hosts, of which the first has missed the seconds from 1 to 5, and has written since.
-fn returning(version: u16) -> [Host; 2] {
+fn returning() -> [Host; 2] {
     let mut hosts = [club(), empty("b", 2 * SECOND)];
     let [away, other] = &mut hosts;
-    away.write(Write::RaiseVersion(version));
-    other.write(Write::RaiseVersion(version));
     other.pull(away);
     away.wall = Wall(5 * SECOND);
     perform(away, key(BOB), "meanwhile", Action::Operations(vec![post("meanwhile")])).unwrap();
@@ -211,20 +197,18 @@ fn returning(version: u16) -> [Host; 2] {
 
 #[test]
 fn a_late_act_loses_to_a_later_one_that_its_host_lacks() {
-    for (version, later_act_wins) in [(16, false), (17, true)] {
-        let [mut away, mut other] = returning(version);
-        act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
-        act(&mut away, "late", late(1, 5), Operation::follow("bob")).unwrap();
-        assert!(follows_bob(&away));
-        away.pull(&other);
-        other.pull(&away);
-        assert_eq!([follows_bob(&away), follows_bob(&other)], [!later_act_wins; 2]);
-    }
+    let [mut away, mut other] = returning();
+    act(&mut other, "later", sent_at(2), Operation::unfollow("bob")).unwrap();
+    act(&mut away, "late", late(1, 5), Operation::follow("bob")).unwrap();
+    assert!(follows_bob(&away));
+    away.pull(&other);
+    other.pull(&away);
+    assert_eq!([follows_bob(&away), follows_bob(&other)], [false; 2]);
 }
 
 #[test]
 fn late_acts_on_one_thing_keep_their_order() {
-    let [mut host, _] = returning(17);
+    let [mut host, _] = returning();
     let mut follows = None;
     // The second request was abandoned, so it may be older than the first.
     for (number, arrived) in [2, 1, 3, 3].into_iter().enumerate() {
@@ -238,7 +222,7 @@ fn late_acts_on_one_thing_keep_their_order() {
 
 #[test]
 fn a_late_act_notifies_at_the_top_and_under_one_id() {
-    let [mut host, _] = returning(17);
+    let [mut host, _] = returning();
     perform(&mut host, key(CAT), "newer", Action::Operations(vec![Operation::follow("bob")])).unwrap();
     let since = host.store_state().vector;
     act(&mut host, "late", late(1, 5), Operation::follow("bob")).unwrap();
@@ -252,7 +236,7 @@ fn a_late_act_notifies_at_the_top_and_under_one_id() {
 
 #[test]
 fn a_late_lock_leaves_the_followers_that_its_host_has_accepted() {
-    let [mut host, _] = returning(17);
+    let [mut host, _] = returning();
     perform(&mut host, key(CAT), "follow", Action::Operations(vec![Operation::follow("ann")])).unwrap();
     host.wall = Wall(6 * SECOND);
     act(&mut host, "lock", late(1, 6), Operation::set_own(Collection::Locked, Value::On)).unwrap();
@@ -261,7 +245,7 @@ fn a_late_lock_leaves_the_followers_that_its_host_has_accepted() {
 
 #[test]
 fn a_late_act_precedes_neither_its_post_nor_what_a_credential_revokes() {
-    let [mut host, _] = returning(17);
+    let [mut host, _] = returning();
     let liked = PostId { author: user(BOB), request: "meanwhile".parse().unwrap() };
     let (posted, _) = posts::find(&host.rows, &liked).unwrap();
     host.wall = Wall(6 * SECOND);

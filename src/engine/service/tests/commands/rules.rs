@@ -1,8 +1,9 @@
 //! Rules that the primary applies whatever a gateway has checked.
 
-use super::acts::{act, upgraded};
+use super::acts::act;
 use super::*;
 use crate::dispatch::query::QueryRequest;
+use crate::service::testing::club::club;
 use gaggle_base::topology::Readers;
 use gaggle_protocol::model::numbered;
 use gaggle_protocol::model::requests::act::ActTerms;
@@ -13,7 +14,7 @@ use gaggle_protocol::reads;
 
 #[test]
 fn a_long_report_is_rejected_as_an_act_and_accepted_in_a_released_message() {
-    let mut host = upgraded();
+    let mut host = club();
     let comment = "x".repeat(limits::REPORT_COMMENT_CHARS_MAX + 1);
     let report = Report { account: user(BOB), posts: Vec::new(), comment, classification: Classification::default() };
     let op = Operation::set(Collection::Report, RecordKey::Id(user(CAT)), Value::of(&report));
@@ -24,7 +25,7 @@ fn a_long_report_is_rejected_as_an_act_and_accepted_in_a_released_message() {
 
 #[test]
 fn concurrent_updates_of_a_filter_keep_both_changes_and_do_not_undo_its_deletion() {
-    let mut host = upgraded();
+    let mut host = club();
     let before = FilterSettings { title: "old".into(), contexts: vec![FilterContext::Home], ..Default::default() };
     let set = |value| Action::Operations(vec![Operation::set(Collection::Filter, numbered::key(7, 0), value)]);
     let update = |after| Action::UpdateFilter(FilterUpdate { id: 7, before: before.clone(), after }, Vec::new());
@@ -42,7 +43,7 @@ fn concurrent_updates_of_a_filter_keep_both_changes_and_do_not_undo_its_deletion
 
 #[test]
 fn an_admin_read_needs_a_role() {
-    let mut host = upgraded();
+    let mut host = club();
     for (id, role, expected) in [("grant", Some(Role::Moderator), None), ("revoke", None, Some(ErrorCode::NotAuthor))] {
         perform(&mut host, operator_key(), id, Action::Operations(vec![Role::change(user(ANN), role).1])).unwrap();
         let request = QueryRequest::new(

@@ -2,7 +2,7 @@
 
 use crate::replica::payload::Payload as _;
 use crate::replica::rows::{Table, decode_first};
-use crate::service::testing::club::{BOB, CAT, club, merge, new_post, replica_of, reply, text, upgraded};
+use crate::service::testing::club::{BOB, CAT, club, merge, new_post, replica_of, reply, text};
 use crate::service::testing::host::{Host, refused, user};
 use crate::social::tables::names;
 use gaggle_base::error::ErrorCode;
@@ -69,7 +69,7 @@ fn contest(times: [u64; 3], mutant: Option<Mutant>) -> Vec<&'static str> {
     let claimants = [(5, "b"), (6, "c"), (7, "d")];
     let mut sides = Vec::new();
     for ((who, name), time) in claimants.into_iter().zip(times) {
-        let mut side = upgraded(name, time);
+        let mut side = Host::new(name, time);
         side.pull(&host);
         side.register(who, "zoe");
         side.run(who, Operation::set_password(name).unwrap());

@@ -16,8 +16,8 @@ fn a_profile_has_a_validated_display_name_and_counts() {
     host.ask(2, Operation::set_own(Collection::DisplayName, Value::Text("Bob the Builder".parse().unwrap())));
     let unseen = Operation::set_own(Collection::DisplayName, Value::Text("\u{200d} \u{302}".parse().unwrap()));
     assert_eq!(refused(host.try_ask(2, "unseen", unseen)), ErrorCode::BadRequest);
-    let long = Operation::set_own(Collection::DisplayName, Value::Text("x".repeat(51).parse().unwrap()));
-    assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name may have up to 50 characters");
+    let long = Operation::set_own(Collection::DisplayName, Value::Text("x".repeat(101).parse().unwrap()));
+    assert_eq!(host.try_ask(2, "long", long).unwrap_err().message, "a display name may have up to 100 characters");
     let hidden = Operation::set_own(Collection::DisplayName, Value::Text("ann\u{200b}".parse().unwrap()));
     assert_eq!(host.try_ask(2, "hidden", hidden).unwrap_err().code, ErrorCode::BadRequest);
     for text in ["BO", "the build"] {

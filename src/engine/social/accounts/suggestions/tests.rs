@@ -9,7 +9,7 @@ use gaggle_protocol::model::requests::response::QueryResponse;
 
 #[test]
 fn suggestions_count_the_oldest_follows_too() {
-    let mut site = Site::new(10, 230);
+    let mut site = Site::new(230);
     site.run_all((2..230).flat_map(|who| [(0, Operation::follow(name(who))), (who, Operation::follow(name(1)))]));
     site.run_all((3..230).map(|who| (2, Operation::follow(name(who)))));
     site.run(9, Operation::set_own(Collection::HiddenFollows, Value::On));

@@ -1,7 +1,7 @@
 //! Silenced and warned accounts, and the count of removed posts.
 
 use crate::service::Write;
-use crate::service::testing::club::{ANN, BOB, CAT, DAN, current_club, new_post, reply};
+use crate::service::testing::club::{ANN, BOB, CAT, DAN, club, new_post, reply};
 use crate::service::testing::host::{Host, refused, user};
 use gaggle_base::error::ErrorCode;
 use gaggle_protocol::model::collection::Collection;
@@ -14,7 +14,7 @@ use gaggle_protocol::model::users::admin::{Sanction, Warning};
 
 #[test]
 fn a_silenced_account_reaches_only_its_followers_and_those_who_look_it_up() {
-    let mut host = current_club();
+    let mut host = club();
     host.run(CAT, Operation::set(Collection::FollowTag, RecordKey::Tag("ad".parse().unwrap()), Value::On));
     let root = host.publish(DAN, new_post(Visibility::Unlisted, "root"));
     host.run_as_operator(Operation::set_account(Collection::Silence, "ann", Value::On));
@@ -41,7 +41,7 @@ fn a_silenced_account_reaches_only_its_followers_and_those_who_look_it_up() {
 
 #[test]
 fn a_warning_reaches_only_its_account() {
-    let mut host = current_club();
+    let mut host = club();
     let warning = Warning { account: user(CAT), sanction: Sanction::None, text: "No ads".into() };
     let op = Operation::set(Collection::Warning, RecordKey::Id(user(7)), Value::of(&warning));
     let since = host.store_state().vector;
@@ -58,7 +58,7 @@ fn a_warning_reaches_only_its_account() {
 #[test]
 fn a_profile_does_not_count_removed_posts() {
     for index_steps in [0, 20] {
-        let mut host = current_club();
+        let mut host = club();
         let posts = [Visibility::Public, Visibility::Private].map(|to| host.publish(ANN, new_post(to, "@cat")));
         (0..index_steps).for_each(|_| _ = host.write(Write::Index));
         for (value, expected) in [(Value::On, [0; 3]), (Value::Off, [2, 2, 1])] {

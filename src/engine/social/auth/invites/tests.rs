@@ -1,6 +1,5 @@
 //! Invites, recovery codes and lockouts.
 
-use crate::service::Write;
 use crate::service::testing::host::{Host, refused, user};
 use crate::service::testing::public_site::{MINUTE, three_users};
 use gaggle_base::error::ErrorCode;
@@ -96,10 +95,6 @@ fn a_lockout_revokes_every_credential_of_an_account() {
     assert!(has_password(&host, 2));
 
     host.suspend("ann", Value::On);
-    host.write(Write::RaiseVersion(2));
-    let too_early = host.try_ask_by(operator_key(), "early", Operation::lockout(ann).unwrap());
-    assert_eq!(refused(too_early), ErrorCode::NeedsUpgrade, "an older process would ignore the lockout");
-    host.write(Write::RaiseVersion(3));
     host.operate(Operation::lockout(ann).unwrap());
     host.operate(Operation::invite_back(ann, "new link", until).unwrap());
     host.suspend("ann", Value::Off);
@@ -124,7 +119,6 @@ fn a_second_lockout_revokes_a_device_added_during_a_partition() {
     let mut a = three_users();
     let mut b = Host::new("b", 5_000);
     b.pull(&a);
-    a.write(Write::RaiseVersion(3));
     a.operate(Operation::lockout(user(1)).unwrap());
     b.ask(1, Operation::offer_code("thief", Wall(b.wall.0 + MINUTE)).unwrap());
     b.add_device(9, "ann", "thief").unwrap();

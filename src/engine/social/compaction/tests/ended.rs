@@ -24,8 +24,7 @@ fn has_draft(host: &Host) -> bool {
 fn a_cancelled_draft_leaves_after_six_days_whatever_its_id_and_no_late_copy_brings_it_back() {
     let ids = ["a-bots-key", "5f0c2a9e-3b1d-4c7a-9e2f-6a8b0c1d2e3f", &uuid_at(NOW + 50_000_000, 0).to_string()];
     for id in ids.map(|id| id.parse::<RequestId>().unwrap()) {
-        let mut hosts = cluster();
-        hosts.iter_mut().for_each(|host| drop(host.write(Write::RaiseVersion(15))));
+        let hosts = cluster();
         let [mut host, mut late, mut waiting] = hosts;
         let write = |value| Operation::set(Collection::ScheduledPost, RecordKey::Id(user(9)), value);
         let post = NewPost::new(DRAFT.parse().unwrap());
@@ -54,7 +53,6 @@ fn a_cancelled_draft_leaves_after_six_days_whatever_its_id_and_no_late_copy_brin
 fn the_address_of_a_sign_up_expires_by_the_steady_clock() {
     let [mut host, ..] = cluster();
     let key = RecordKey::Id(user(BOB));
-    host.write(Write::RaiseVersion(15));
     let op =
         Operation::set(Collection::SignUpAddress, RecordKey::Id(user(BOB)), Value::of(&IpAddr::from([192, 0, 2, 1])));
     let id = uuid_at(NOW, 0).into();

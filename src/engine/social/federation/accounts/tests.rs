@@ -1,6 +1,5 @@
 //! Remote accounts expire unless something on this site refers to them, and their history shrinks.
 
-use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, lock, merge, reply, text};
 use crate::service::testing::federation::{
     DAY, EVE, FAY, NOW, Remote, arrive, connected, current, expire, expire_all, is_on, rows_of_version_11, size,
@@ -202,9 +201,8 @@ fn an_approved_follower_keeps_older_private_posts_when_the_history_shrinks() {
 #[test]
 fn an_account_that_an_earlier_process_may_have_named_stays() {
     let mut host = Host { rows: rows_of_version_11(), requests: 1_000, ..Host::new("a", NOW + DAY) };
-    host.meet(Remote("gus"));
-    host.write(Write::RaiseVersion(12));
+    host.take_epoch();
     host.meet(Remote("hal"));
     expire_all(&mut host);
-    assert_eq!(["gus", "hal"].map(|name| is_known(&host, Remote(name))), [true, false]);
+    assert_eq!(["fay", "hal"].map(|name| is_known(&host, Remote(name))), [true, false]);
 }

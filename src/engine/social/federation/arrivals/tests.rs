@@ -96,7 +96,12 @@ impl World {
 
     /// Lets an activity arrive once or twice, at random places in the order of an hour.
     fn send_in(&mut self, hour: usize, actor: Remote<'static>, received: &Received) {
-        for _ in 0..=self.roll(2) {
+        let repeats = self.roll(2);
+        self.send_repeated(hour, repeats, actor, received);
+    }
+
+    fn send_repeated(&mut self, hour: usize, repeats: u64, actor: Remote<'static>, received: &Received) {
+        for _ in 0..=repeats {
             let place = to_usize(self.roll(self.arrivals[hour].len() as u64 + 1));
             self.arrivals[hour].insert(place, (actor, received.clone()));
         }
@@ -126,7 +131,9 @@ impl World {
         for round in 0..undone + stays_on {
             let uri = actor.url(&format!("{kind}{}", if has_one_uri { 0 } else { round }));
             let hour = to_usize(round) * hours;
-            self.send_in(hour, actor, &Received::Toggle(uri.clone(), toggle.clone()));
+            // A repeat that arrives after its undo counts as a new activity.
+            let repeats = if round < undone { 0 } else { self.roll(2) };
+            self.send_repeated(hour, repeats, actor, &Received::Toggle(uri.clone(), toggle.clone()));
             if round < undone {
                 let is_named = self.roll(2) == 0;
                 self.send_in(hour + hours / 2, actor, &Received::Undo(uri, is_named.then(|| toggle.clone())));

@@ -11,8 +11,8 @@ use crate::service;
 use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, reply, text};
 use crate::service::testing::federation::{
-    DAY, EVE, FAY, NOW, Remote, connected, connected_at_13, current, expire, expire_all, expire_before,
-    rows_of_version_11, size, snapshot_parts,
+    DAY, EVE, FAY, NOW, Remote, connected, current, expire, expire_all, expire_before, rows_of_version_11, size,
+    snapshot_parts,
 };
 use crate::service::testing::host::{Host, user};
 use crate::service::testing::salvage::{rows_of, salvage};
@@ -220,13 +220,12 @@ fn a_post_with_the_sequence_number_of_an_expired_one_stays() {
 }
 
 #[test]
-fn nothing_is_erased_before_all_processes_understand_it() {
+fn the_remote_posts_of_version_11_expire_after_the_upgrade() {
     let mut host = Host { rows: rows_of_version_11(), ..Host::new("a", NOW + DAY) };
     host.requests = 1_000;
-    expire(&mut host);
     assert_eq!(host.sees(CAT, Timeline::Remote), ["edited", "long"]);
+    host.take_epoch();
     let mut replica = Host { rows: host.rows.clone(), ..Host::new("b", NOW) };
-    host.write(Write::RaiseVersion(12));
     expire(&mut host);
     replica.pull(&host);
     for one in [&host, &replica] {
@@ -284,7 +283,7 @@ proptest! {
 
 #[test]
 fn counts_stamps_and_previews_expire_with_their_posts() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     let sizes = [0, 1, 2].map(|round| {
         let name = format!("guest{round}");
         let link = "https://news.example/".to_owned();

@@ -1,7 +1,7 @@
 //! What other servers are sent after both sides of a partition have acted on one follow or toggle.
 
 use crate::service::testing::club::{ANN, lock, merge};
-use crate::service::testing::federation::{FAY, GIL, HOUR, Remote, connected, current, snapshot_parts, upgraded};
+use crate::service::testing::federation::{FAY, GIL, HOUR, Remote, connected, current, snapshot_parts};
 use crate::service::testing::host::{Host, user};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::records;
@@ -19,7 +19,7 @@ use gaggle_protocol::model::users::account::FollowState;
 use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
 fn site() -> Host {
-    let mut host = upgraded(connected());
+    let mut host = connected();
     host.meet(GIL);
     host
 }
@@ -27,7 +27,7 @@ fn site() -> Host {
 /// Two hosts that no longer reach each other. The second one acts later.
 fn partition(mut first: Host) -> (Host, Host) {
     first.drain();
-    let mut second = upgraded(current("b", None));
+    let mut second = current("b", None);
     second.wall.0 = first.wall.0 + HOUR / 60;
     second.pull(&first);
     second.requests = 1_000;

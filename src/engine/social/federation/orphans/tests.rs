@@ -1,7 +1,7 @@
 //! Replies that arrive before their parents.
 
 use crate::service::testing::club::{ANN, merge, text};
-use crate::service::testing::federation::{BASE, EVE, FAY, HOUR, Remote, connected, current, upgraded};
+use crate::service::testing::federation::{BASE, EVE, FAY, HOUR, Remote, connected, current};
 use crate::service::testing::host::{Host, user};
 use crate::social::counts;
 use gaggle_protocol::model::federation::post_uri;
@@ -22,7 +22,7 @@ fn parent(host: &Host, reply: &PostId) -> Option<PostId> {
 
 fn two_hosts() -> [Host; 2] {
     let first = connected();
-    [current("b", Some(&first)), first].map(upgraded)
+    [current("b", Some(&first)), first]
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn a_reply_joins_its_parent_from_the_other_side_of_a_partition() {
     let root = other.store(EVE, "root", |_| {});
     other.pull(&one);
     merge(&mut one, &mut other);
-    for host in &[one, other].map(upgraded) {
+    for host in &[one, other] {
         let details = host.view(ANN, &reply).unwrap().details;
         assert_eq!((details.reply_to, details.edited), (Some(root.clone()), None));
         assert_eq!(host.view(ANN, &root).unwrap().details.replies, 1);
@@ -66,7 +66,7 @@ fn only_its_audience_joins_a_local_post() {
 
 #[test]
 fn replies_form_no_cycle() {
-    let mut host = upgraded(connected());
+    let mut host = connected();
     let [a, b, c] = [("a", "b"), ("b", "a"), ("c", "c")].map(|(own, to)| orphan(&mut host, FAY, own, &FAY.url(to)));
     assert_eq!([&a, &b, &c].map(|post| parent(&host, post)), [None, Some(a.clone()), None]);
 }

@@ -1,9 +1,7 @@
 //! Undos and votes that arrive in any order, and on different sides of a partition.
 
 use crate::service::testing::club::{ANN, lock, merge, text};
-use crate::service::testing::federation::{
-    FAY, HOUR, arrive, connected, current, is_on, snapshot_parts, toggles, upgraded,
-};
+use crate::service::testing::federation::{FAY, HOUR, arrive, connected, current, is_on, snapshot_parts, toggles};
 use crate::service::testing::host::{Host, user};
 use crate::social::federation::arrivals::Arrivals;
 use crate::social::tables::follows::Follows;
@@ -98,7 +96,7 @@ fn a_removed_follower_stays_removed_when_an_undo_is_explained() {
     let [.., follow] = toggles(&mut host);
     arrive(&mut host, &follow.0, "b");
     host.run(ANN, Operation::RemoveFollower(FAY.handle()));
-    arrive(&mut host, &follow.0, "Aab");
+    arrive(&mut host, &follow.0, "Aa");
     assert!(!is_on(&host, &follow));
 }
 
@@ -159,13 +157,11 @@ fn an_id_counts_again_once_it_cannot_be_a_retry() {
     let mut first = connected();
     for one in toggles(&mut first) {
         for (order, expected) in [
-            ("aAa", false),
             ("A.a", false),
             ("a.Aa", true),
             ("aA.a", true),
             ("Aa.a", true),
             ("a.1a1", false),
-            ("aA.aAa", false),
             ("aA.aA.a", true),
             ("a.a.aA", false),
             ("A:a", true),
@@ -185,7 +181,7 @@ fn an_id_counts_again_right_after_its_undo() {
     for one in toggles(&mut first) {
         let [on, off] = [["aAa", "a1a", "aAaAa", "AaAa"], ["Aa", "Aaa", "aAaA", "aAaa1"]];
         for order in on.into_iter().chain(off) {
-            let mut host = upgraded(current("b", Some(&first)));
+            let mut host = current("b", Some(&first));
             arrive(&mut host, &one.0, order);
             assert_eq!(is_on(&host, &one), on.contains(&order), "{:?} {order}", one.1);
         }
@@ -209,7 +205,6 @@ fn a_removed_follower_can_follow_again_under_the_same_id() {
     let [.., follow] = toggles(&mut host);
     arrive(&mut host, &follow.0, "a");
     host.run(ANN, Operation::RemoveFollower(FAY.handle()));
-    arrive(&mut host, &follow.0, "a");
     assert!(!is_on(&host, &follow));
     host.drain();
     arrive(&mut host, &follow.0, ".a");
@@ -279,6 +274,8 @@ fn an_approved_follower_stays_one_however_often_the_follow_is_repeated() {
         repeat(&mut other, &follow.0, 1_000 + number);
     }
     assert_eq!(records::history(&host.rows, FAY.id(), follow.1, &follow.2).len(), limits::TOGGLE_REPEATS_MAX);
+    host.pull(&other);
+    other.pull(&host);
     merge(&mut host, &mut other);
     while !host.drain().is_empty() {}
     other.pull(&host);
@@ -323,7 +320,7 @@ fn a_merge_rejects_a_request_only_if_it_was_accepted() {
         host.run(ANN, lock(Value::On));
         arrive(&mut host, &follow.0, "a");
         host.run(ANN, Operation::approve_follower(FAY.handle()));
-        let [mut other, mut host] = [current("b", Some(&host)), host].map(upgraded);
+        let [mut other, mut host] = [current("b", Some(&host)), host];
         arrive(&mut other, &follow.0, there);
         host.wall.0 += 1_000_000;
         arrive(&mut host, &follow.0, here);

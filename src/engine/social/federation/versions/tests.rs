@@ -3,7 +3,7 @@
 use crate::replica::trim::RetentionLimits;
 use crate::service::Write;
 use crate::service::testing::club::{ANN, merge, text};
-use crate::service::testing::federation::{EVE, HOUR, NOW, connected_at_13, current, expire_all, size, upgraded};
+use crate::service::testing::federation::{EVE, HOUR, NOW, connected, current, expire_all, size};
 use crate::service::testing::host::{Host, user};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
@@ -75,7 +75,7 @@ fn history(host: &Host) -> Vec<String> {
 
 #[track_caller]
 fn history_after(all: impl IntoIterator<Item = Sent>) -> Vec<String> {
-    let mut host = upgraded(connected_at_13());
+    let mut host = connected();
     all.into_iter().for_each(|version| version.arrive(&mut host));
     history(&host)
 }
@@ -83,8 +83,8 @@ fn history_after(all: impl IntoIterator<Item = Sent>) -> Vec<String> {
 /// Lets the versions arrive in this order, in each possible division between two hosts. Returns the merged hosts.
 fn in_every_partition(all: &[Sent], visibility: Visibility) -> impl Iterator<Item = Host> {
     (0..1 << all.len()).map(move |sides: usize| {
-        let first = connected_at_13();
-        let mut hosts = [current("b", Some(&first)), first].map(upgraded);
+        let first = connected();
+        let mut hosts = [current("b", Some(&first)), first];
         for (index, mut version) in all.iter().cloned().enumerate() {
             hosts.iter_mut().for_each(|host| host.wall.0 += HOUR);
             version.draft.visibility = visibility;
@@ -128,7 +128,7 @@ fn an_edit_that_two_hosts_get_is_one_version() {
 #[test]
 fn a_post_that_arrives_edited_is_one_version_and_one_event() {
     for version in [create("a").dated(1), update(1, "a").dated(1), update(1, "a").with_poll("yes")] {
-        let mut host = upgraded(connected_at_13());
+        let mut host = connected();
         let since = host.store_state().vector;
         let updated = version.draft.post.updated;
         version.arrive(&mut host);
@@ -141,7 +141,7 @@ fn a_post_that_arrives_edited_is_one_version_and_one_event() {
 
 #[test]
 fn a_post_that_may_not_be_edited_here_can_arrive_edited() {
-    let mut host = upgraded(connected_at_13());
+    let mut host = connected();
     let root = host.publish(ANN, NewPost::new(text("root")));
     let mut version = create("a").dated(1);
     version.draft.parent = Some(host.store(EVE, "reply", |draft| draft.parent = Some(root)));
@@ -166,7 +166,7 @@ fn the_retry_of_an_update_without_an_effect_undoes_no_edit() {
 #[test]
 fn updates_without_an_effect_expire() {
     let [few, many] = [1, 200].map(|count| {
-        let mut host = upgraded(connected_at_13());
+        let mut host = connected();
         create("a").arrive(&mut host);
         (0..count).for_each(|activity| update(activity, "a").arrive(&mut host));
         expire_all(&mut host);
@@ -192,14 +192,14 @@ fn an_update_without_a_date_can_replace_a_file_or_an_option() {
 
 #[test]
 fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     let old = |words| sent(Arrival::Update, words);
     let mut rendered_again = old("a");
     rendered_again.content.url = Some(EVE.url("page"));
     for version in [create("a"), rendered_again, old("b"), old("c"), old("b"), create("late")] {
         version.arrive(&mut host);
     }
-    let mut host = upgraded(host);
+    let mut host = host;
     for version in [update(1, "d"), update(2, "dated").dated(1), update(3, "undated")] {
         version.arrive(&mut host);
     }
@@ -208,7 +208,7 @@ fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
 
 #[test]
 fn the_edit_of_an_unknown_post_is_ignored_if_it_cannot_be_listed_at_its_date() {
-    let mut host = upgraded(connected_at_13());
+    let mut host = connected();
     host.publish(ANN, NewPost::new(text("removed")));
     host.wall.0 += 100 * HOUR;
     let since = Hlc::at(Wall(host.wall.0 - 50 * HOUR));

@@ -2,7 +2,7 @@
 
 use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, CAT, merge};
-use crate::service::testing::federation::{EVE, FAY, Remote, connected_at_13, current};
+use crate::service::testing::federation::{EVE, FAY, Remote, connected, current};
 use crate::service::testing::host::{Host, user};
 use crate::social::moderation;
 use crate::social::tables::view::View;
@@ -14,12 +14,6 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::bulk::{BulkUndo, Measure};
 use gaggle_protocol::model::users::sanction::{Source, Step};
-
-fn site() -> Host {
-    let mut host = connected_at_13();
-    host.write(Write::RaiseVersion(15));
-    host
-}
 
 fn step(host: &mut Host, id: UserId) {
     assert!(host.perform(operator_key(), Action::AdvanceBulk(id)).unwrap().outcome.has_more);
@@ -47,7 +41,7 @@ fn suspended(host: &Host, accounts: &[UserId]) -> Vec<UserId> {
 
 /// Two hosts that hold the order to suspend three parts of accounts, of which the first is done.
 fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
-    let mut first = site();
+    let mut first = connected();
     let mut second = current("b", None);
     let accounts = Vec::from_iter((0..210).map(|number| {
         let name = format!("spam{number}");
@@ -56,7 +50,6 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
     }));
     let id = first.order_bulk(None, Measure::Suspend, &accounts);
     step(&mut first, id);
-    second.write(Write::RaiseVersion(15));
     second.pull(&first);
     assert_eq!(suspended(&second, &accounts).len(), 100);
     ([first, second], id, accounts)
@@ -64,7 +57,7 @@ fn midway() -> ([Host; 2], UserId, Vec<UserId>) {
 
 #[test]
 fn an_undo_leaves_earlier_and_later_sanctions() {
-    let mut host = site();
+    let mut host = connected();
     let all = [user(ANN), user(BOB), EVE.id(), user(CAT), FAY.id()];
     suspend(&mut host, user(ANN), Value::On);
     let first = host.order_bulk(None, Measure::Suspend, &all);

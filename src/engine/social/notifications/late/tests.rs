@@ -2,7 +2,7 @@
 
 use crate::dispatch::commands::stored::CommandRequest;
 use crate::dispatch::query::QueryRequest;
-use crate::service::testing::club::{ANN, BOB, club, new_post, upgraded};
+use crate::service::testing::club::{ANN, BOB, club, new_post};
 use crate::service::testing::host::{Host, key};
 use crate::service::{Write, WriteOutcome};
 use crate::social::context::{AdmissionRules, Source};
@@ -19,10 +19,7 @@ use gaggle_protocol::model::users::personal::PersonalQuery;
 /// Three replicas. The first has the latest clock, and the last the earliest.
 fn hosts() -> [Host; 3] {
     let mut first = club();
-    let mut others = [("b", 30_000), ("c", 20_000)].map(|(name, wall)| upgraded(name, wall));
-    for host in others.iter_mut().chain([&mut first]) {
-        host.write(Write::RaiseVersion(13));
-    }
+    let mut others = [("b", 30_000), ("c", 20_000)].map(|(name, wall)| Host::new(name, wall));
     others.iter_mut().for_each(|other| other.pull(&first));
     first.wall = Wall(40_000);
     let [second, third] = others;

@@ -2,7 +2,6 @@
 
 use super::{clocks, expired, job, policy};
 use crate::replica::log;
-use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, club, mark, new_post};
 use crate::service::testing::host::{Host, user};
 use crate::social::tables::view::View;
@@ -16,7 +15,6 @@ use gaggle_protocol::model::users::auto_delete::{Expired, Policy};
 /// Ann deletes her posts after a week.
 fn with_policy() -> Host {
     let mut host = club();
-    host.write(Write::RaiseVersion(14));
     let policy = Policy { days: 7, keep: Vec::new(), min_likes: None, min_boosts: None, saved: host.wall, delay: None };
     host.run(ANN, Operation::set_own(Collection::AutoDelete, Value::of(&policy)));
     host

@@ -1,6 +1,5 @@
 //! Ann blocks the server of Eve, who follows her. Fay is at another server.
 
-use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, new_post};
 use crate::service::testing::federation::{EVE, FAY, connected, current};
 use crate::service::testing::host::{Host, user};
@@ -19,7 +18,6 @@ fn set(value: Value) -> Operation {
 
 fn blocked() -> Host {
     let mut host = connected();
-    host.write(Write::RaiseVersion(13));
     host.run(ANN, set(Value::of(&"eve.example")));
     host
 }
@@ -67,7 +65,6 @@ fn a_follower_who_is_not_removed_yet_gets_no_private_post() {
 }
 
 #[test]
-fn it_needs_an_upgraded_cluster_and_a_domain_that_matches_its_key() {
-    assert_eq!(connected().try_run(ANN, set(Value::of(&"eve.example"))).unwrap_err().code, ErrorCode::NeedsUpgrade);
+fn it_needs_a_domain_that_matches_its_key() {
     assert_eq!(blocked().try_run(ANN, set(Value::of(&"fay.example"))).unwrap_err().code, ErrorCode::BadRequest);
 }

@@ -1,6 +1,6 @@
 //! The stream of a list of accounts.
 
-use crate::service::testing::club::{ANN, BOB, DAN, current_club, mark, new_post};
+use crate::service::testing::club::{ANN, BOB, DAN, club, mark, new_post};
 use crate::service::testing::host::user;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::numbered;
@@ -13,7 +13,7 @@ use gaggle_protocol::model::users::personal::{ListMember, ListSettings};
 
 #[test]
 fn the_stream_of_a_list_reports_an_undone_boost() {
-    let mut host = current_club();
+    let mut host = club();
     let list = ListSettings { title: "geese".into(), ..ListSettings::default() };
     let member = ListMember { account: user(BOB) };
     host.run(DAN, Operation::set(Collection::List, numbered::key(1, 0), Value::of(&list)));

@@ -1,7 +1,6 @@
 //! Long posts: their gate, their history, and what older clients get.
 
 use crate::replica::rows::Table;
-use crate::service::Write;
 use crate::service::testing::club::{ANN, club, merge, replica_of, text};
 use crate::service::testing::host::Host;
 use gaggle_base::id::PostText;
@@ -13,28 +12,24 @@ fn long(letter: &str, count: usize) -> PostText {
     PostText::stored(letter.repeat(count)).unwrap()
 }
 
-fn roomy(mut host: Host, version: u16) -> Host {
-    host.write(Write::RaiseVersion(version));
+fn roomy(mut host: Host) -> Host {
     host.site.settings.post_chars = Some(limits::LONG_POST_CHARS_MAX);
     host.site.hosts = 3;
     host
 }
 
 #[test]
-fn a_long_post_waits_for_version_16() {
-    let mut host = roomy(club(), 15);
-    for (version, is_accepted) in [(15, false), (16, true)] {
-        host.write(Write::RaiseVersion(version));
-        assert_eq!(host.try_run(ANN, Operation::post(long("雁", 10_000))).is_ok(), is_accepted);
-    }
+fn a_long_post_has_up_to_the_limit_of_the_site() {
+    let mut host = roomy(club());
+    host.run(ANN, Operation::post(long("雁", 10_000)));
     assert!(host.try_run(ANN, Operation::post(long("雁", 10_001))).unwrap_err().message.contains("10000 characters"));
 }
 
 #[test]
 fn a_delete_erases_a_long_edit_that_it_did_not_know() {
-    let mut one = roomy(club(), 16);
+    let mut one = roomy(club());
     let post = one.publish(ANN, NewPost::new(long("x", 10_000)));
-    let mut other = roomy(replica_of(&one), 16);
+    let mut other = roomy(replica_of(&one));
     other.run(ANN, Operation::edit(post.clone(), long("x", 9_000)));
     one.run(ANN, Operation::delete(post));
     merge(&mut one, &mut other);
@@ -46,7 +41,7 @@ fn a_delete_erases_a_long_edit_that_it_did_not_know() {
 
 #[test]
 fn the_edits_of_a_post_stay_within_a_frame() {
-    let mut host = roomy(club(), 16);
+    let mut host = roomy(club());
     for (letter, expected) in [("雁", 30), ("🇯🇵", 13)] {
         let post = host.publish(ANN, NewPost::new(text("short")));
         let is_accepted =

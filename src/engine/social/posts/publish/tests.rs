@@ -1,14 +1,14 @@
 //! The audience that a post gets, and what may be done with a restricted post.
 
 use crate::service::testing::club::{
-    ANN, ANONYMOUS, BOB, CAT, DAN, club, lock, mark, merge, new_post, replica_of, reply, text, upgraded,
+    ANN, ANONYMOUS, BOB, CAT, DAN, club, lock, mark, merge, new_post, replica_of, reply, text,
 };
 use crate::service::testing::host::{Host, refused, user};
 use crate::service::{Write, WriteOutcome};
 use gaggle_base::error::ErrorCode;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::{AUDIENCES_SINCE, NewPost, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{NewPost, PostId, Visibility};
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::query::{Query, Timeline};
@@ -130,29 +130,13 @@ fn only_the_author_boosts_a_private_post_and_nobody_boosts_or_pins_a_direct_one(
 }
 
 #[test]
-fn what_old_processes_cannot_read_is_rejected_until_the_cluster_is_upgraded() {
-    let mut host = Host::new("a", 1_000);
-    host.write(Write::RaiseVersion(AUDIENCES_SINCE - 1));
-    host.register(ANN, "ann");
-    for op in [
-        Operation::Post(new_post(Visibility::Private, "hi")),
-        Operation::Post(new_post(Visibility::Direct, "hi")),
-        Operation::set_default_visibility(Visibility::Private),
-        lock(Value::On),
-    ] {
-        assert_eq!(refused(host.try_run(ANN, op)), ErrorCode::NeedsUpgrade);
-    }
-    host.publish(ANN, new_post(Visibility::Unlisted, "hi"));
-}
-
-#[test]
 fn a_snapshot_carries_audiences_locks_and_conversations() {
     let mut host = club();
     host.run(ANN, lock(Value::On));
     host.run(CAT, Operation::follow("ann"));
     let private = host.publish(ANN, new_post(Visibility::Private, "private"));
     let direct = host.publish(ANN, new_post(Visibility::Direct, "@dan direct"));
-    let mut fresh = upgraded("b", 5_000);
+    let mut fresh = Host::new("b", 5_000);
     let mut at = Some(Vec::new());
     let vector = host.store_state().vector;
     while let Some(from) = at {
@@ -165,22 +149,6 @@ fn a_snapshot_carries_audiences_locks_and_conversations() {
     assert_eq!(fresh.store_state().digest, host.store_state().digest);
     assert_eq!((fresh.readers(&private), fresh.readers(&direct)), (vec![ANN, BOB], vec![ANN, DAN]));
     assert_eq!(fresh.response(DAN, Query::conversations(9)), host.response(DAN, Query::conversations(9)));
-}
-
-#[test]
-fn a_version_1_client_cannot_undo_an_accounts_privacy() {
-    use gaggle_protocol::model::collection::Collection;
-    use gaggle_protocol::model::record::Value as V1Value;
-    use gaggle_protocol::model::requests::operation::Operation;
-    let mut host = club();
-    let direct = host.publish(ANN, new_post(Visibility::Direct, "@bob psst"));
-    assert_eq!(refused(host.try_ask(BOB, "r", Operation::reply(direct.clone(), text("hi")))), ErrorCode::UnknownPost);
-    host.run(ANN, Operation::set_default_visibility(Visibility::Private));
-    assert_eq!(refused(host.try_ask(ANN, "p", Operation::post(text("hi")))), ErrorCode::BadRequest);
-    let delete_account = || Operation::set_account(Collection::Suspend, "ann", V1Value::On);
-    assert_eq!(refused(host.try_ask(ANN, "d", delete_account())), ErrorCode::BadRequest);
-    host.run(ANN, Operation::delete(direct));
-    host.try_ask(ANN, "d", delete_account()).unwrap();
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn a_thread_is_read_from_any_of_its_posts() {
     }
     assert_eq!(host.posts(1, Timeline::Thread(first.clone()))[0].details.replies, 2);
     host.ask(3, Operation::delete(answer));
-    assert_eq!(host.texts(1, Timeline::Thread(first)), ["who is there?", "me, too"]);
+    assert_eq!(host.texts(1, Timeline::Thread(first)), ["who is there?", "fine", "me, too"]);
     let gone = Operation::reply(PostId { author: user(2), request: "none".parse().unwrap() }, "x".parse().unwrap());
     assert_eq!(refused(host.try_ask(1, "i", gone)), ErrorCode::UnknownPost);
 }

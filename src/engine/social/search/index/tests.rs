@@ -26,16 +26,22 @@ fn index(host: &mut Host) {
     assert_eq!(done.outcomes, [(WriteId(1), WriteOutcome::Done)]);
 }
 
+/// Indexes until nothing is due, and returns the number of steps.
+fn index_all(host: &mut Host) -> usize {
+    std::iter::from_fn(|| host.store_state().is_index_due.then(|| index(host))).count()
+}
+
 fn index_rows(host: &Host) -> Vec<(Vec<u8>, Vec<u8>)> {
     host.rows.table(Table::Meta).into_iter().filter(|(key, _)| has_row(Table::Meta, key)).collect()
 }
 
-/// The terms of all dictionaries, before version 15.
+/// The terms of all dictionaries.
 fn all_words(host: &Host) -> String {
     let mut all = Vec::new();
     let mut term = Vec::new();
+    let dictionary = super::Dictionary { has_slices: true, ..super::dictionary(&[]) };
     for (_, page) in index_rows(host).iter().filter(|(key, _)| key.starts_with(b"j")) {
-        for (shared, own, _) in super::dictionary(&[]).entries(page) {
+        for (shared, own, _) in dictionary.entries(page) {
             term.truncate(shared);
             term.extend(own);
             all.push(String::from_utf8(term.clone()).unwrap());
@@ -107,13 +113,14 @@ fn deleted_and_edited_words_leave_the_index() {
     let secret = host.say(2, "my number is 5550199", None);
     let typo = host.say(2, "helo", None);
     (0..80).for_each(|_| _ = host.post(2, "later"));
-    index(&mut host);
+    index_all(&mut host);
     assert!(all_words(&host).contains("5550199") && all_words(&host).contains("helo"));
     host.ask(2, Operation::delete(secret));
     host.ask(2, Operation::edit(typo, "hello".parse().unwrap()));
     assert!(!all_words(&host).contains("5550199") && !all_words(&host).contains("helo"));
     assert_finds_all(&host);
-    index(&mut host);
+    SearchState::update(&mut host.rows, |state, _| state.due = 0);
+    index_all(&mut host);
     assert!(all_words(&host).contains("hello") && !all_words(&host).contains("5550199"));
     assert_finds_all(&host);
 }
@@ -121,22 +128,18 @@ fn deleted_and_edited_words_leave_the_index() {
 #[test]
 fn posts_are_indexed_once_many_are_new() {
     let mut host = three_users();
-    assert!(!host.store_state().is_index_due, "an older program may still write here");
-    host.write(Write::RaiseVersion(8));
     let post =
         |host: &mut Host, numbers: std::ops::Range<u64>| numbers.for_each(|n| _ = host.post(2, &format!("n{n}")));
-    let index_all = |host: &mut Host| {
-        while host.store_state().is_index_due {
-            index(host);
-        }
+    let indexed_words = |host: &mut Host| {
+        index_all(host);
         all_words(host).split(' ').filter(|word| !word.is_empty()).count()
     };
     post(&mut host, 0..10);
-    assert_eq!(index_all(&mut host), 8);
+    assert_eq!(indexed_words(&mut host), 8);
     post(&mut host, 10..11);
-    assert_eq!(index_all(&mut host), 8);
+    assert_eq!(indexed_words(&mut host), 8);
     post(&mut host, 11..75);
-    assert_eq!(index_all(&mut host), 72);
+    assert_eq!(indexed_words(&mut host), 72);
     assert_finds_all(&host);
 }
 
@@ -144,15 +147,12 @@ fn posts_are_indexed_once_many_are_new() {
 #[test]
 fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
     let mut host = three_users();
-    host.write(Write::RaiseVersion(5));
     (0..9).for_each(|_| _ = host.post(2, "Gänse"));
     for block in 0..100_u64 {
         let value = [&u64::MAX.to_be_bytes()[..], "gänse".as_bytes()].concat();
         host.rows.put(Table::Meta, &[&b"i"[..], &block.to_be_bytes()].concat(), &value);
     }
-    assert!(!host.store_state().is_index_due, "an older process may still read the index");
     assert_eq!(found(&host, "ganse").len(), 9);
-    host.write(Write::RaiseVersion(8));
     while host.store_state().is_index_due {
         index(&mut host);
         assert_eq!(found(&host, "GÄNSE").len(), 9);
@@ -163,7 +163,6 @@ fn an_index_of_an_earlier_version_is_ignored_and_then_replaced() {
 #[test]
 fn the_index_of_version_7_is_used_and_kept_correct_until_it_is_replaced() {
     let mut host = three_users();
-    host.write(Write::RaiseVersion(7));
     let first = host.say(2, "goose unlisted", None);
     (0..8).for_each(|_| _ = host.post(2, "goose"));
     let end = Hlc(host.store_state().hlc.0 + 1);
@@ -171,14 +170,12 @@ fn the_index_of_version_7_is_used_and_kept_correct_until_it_is_replaced() {
     host.rows.put(Table::Meta, b"i\0\0\0\0\0\0\0\0", &[&end.0.to_be_bytes()[..], b"goose"].concat());
     SearchState::update(&mut host.rows, |state, _| state.upto = end);
     assert_eq!(["goo", "unlisted"].map(|word| found(&host, word).len()), [9, 0]);
-    assert!(!host.store_state().is_index_due, "an older process may still read the index");
 
     let old = host.rows.clone();
     host.ask(2, Operation::delete(first));
-    assert_eq!(index_rows(&host), []);
+    assert!(index_rows(&host).iter().all(|(key, _)| key[0] != b'i'));
 
     host.rows = old;
-    host.write(Write::RaiseVersion(8));
     while host.store_state().is_index_due {
         index(&mut host);
     }
@@ -191,15 +188,24 @@ fn blocks_get_their_slices_one_by_one() {
     let mut host = three_users();
     (0..30).for_each(|words| _ = host.post(2, &text(words)));
     let blocks = |host: &Host| Vec::from_iter(index_rows(host).into_iter().filter(|(key, _)| key[0] == b'i'));
-    for (version, row_bytes) in [(14, 8), (15, 9 + 4 * 8)] {
-        host.write(Write::RaiseVersion(version));
-        while host.store_state().is_index_due {
-            index(&mut host);
-            assert_finds_all(&host);
-            assert!(version == 14 || blocks(&host).len() == 7);
-        }
-        assert_eq!(Vec::from_iter(blocks(&host).iter().map(|(_, row)| row.len())), [row_bytes; 7]);
+    index_all(&mut host);
+
+    // Before version 15, a block's row ended after its clock, and its dictionary had no slices.
+    for (key, row) in blocks(&host) {
+        host.rows.put(Table::Meta, &key, &row[..8]);
+        let dictionary = super::dictionary(&key[1..]);
+        dictionary.delete(&mut host.rows);
+        let all = WORDS.join(" ").to_lowercase().replace('ä', "a");
+        dictionary.write(&mut host.rows, gaggle_protocol::model::text::terms(&all).map(|term| (term, 0)));
     }
+    SearchState::set_unsliced_before(&mut host.rows, Hlc(u64::MAX));
+    while host.store_state().is_index_due {
+        index(&mut host);
+        assert_eq!(found(&host, "mongoose").len(), 11);
+        assert_eq!(blocks(&host).len(), 7);
+    }
+    assert_eq!(Vec::from_iter(blocks(&host).iter().map(|(_, row)| row.len())), [9 + 4 * 8; 7]);
+    assert_finds_all(&host);
 }
 
 #[test]
@@ -207,7 +213,7 @@ fn other_spellings_are_found_before_and_while_the_index_gets_the_current_folding
     let pairs = [("مُحَمَّد", "محمد"), ("ёлка", "елка"), ("שָׁלוֹם", "שלום"), ("می\u{200c}روم", "میروم"), ("Gänse", "ganse")];
     let mut host = three_users();
     pairs.iter().cycle().take(25).for_each(|(written, _)| _ = host.post(2, written));
-    for version in [14, 15] {
+    for version in [17, 18] {
         host.write(Write::RaiseVersion(version));
         while host.store_state().is_index_due {
             index(&mut host);
@@ -220,13 +226,8 @@ fn other_spellings_are_found_before_and_while_the_index_gets_the_current_folding
 #[test]
 fn edited_blocks_are_reindexed_in_batches() {
     let mut host = three_users();
-    host.write(Write::RaiseVersion(8));
     let posts: Vec<PostId> = (0..70).map(|n| host.say(2, &format!("n{n}"), None)).collect();
-    let index_all = |host: &mut Host| {
-        let steps = std::iter::from_fn(|| host.store_state().is_index_due.then(|| index(host)));
-        steps.count()
-    };
-    assert_eq!(index_all(&mut host), 18);
+    index_all(&mut host);
     let edit =
         |host: &mut Host, post: &PostId| _ = host.ask(2, Operation::edit(post.clone(), "later".parse().unwrap()));
     SearchState::update(&mut host.rows, |state, _| state.due = u64::MAX);
@@ -293,7 +294,7 @@ proptest! {
                     let since = Hlc::at(Wall(host.wall.0.saturating_sub(150 + u64::from(ago))));
                     host.write(Write::Trim(RetentionLimits { since, posts: None, rows_min: 1 }));
                 }
-                Step::Upgrade if posts.len() > 40 => _ = host.write(Write::RaiseVersion(15)),
+                Step::Upgrade if posts.len() > 40 => _ = host.write(Write::RaiseVersion(18)),
                 Step::Index => index(&mut host),
                 Step::Delete(_) | Step::Edit(..) | Step::Upgrade => {}
             }

@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use crate::replica::caching::cache::Cache;
+use crate::replica::rows::RowsMut as _;
 use crate::replica::rows::Table;
 use crate::service::testing::entries::{entries, recipes};
 use crate::service::testing::requests;
@@ -67,7 +68,8 @@ proptest! {
     fn stored_rows_equal_a_recount_and_give_the_responses_of_a_scan(
         writes in prop::collection::vec((0..2_usize, (0..28_u8, 0..ACCOUNTS, 0..64_u32, 0..3_u8)), 60..140),
     ) {
-        let mut sites = [Site::new(10, ACCOUNTS), Site::at("b", 9)];
+        let mut sites = [Site::new(ACCOUNTS), Site::at("b")];
+        sites[1].host.rows = sites[1].backup();
         let mut posts = vec![sites[0].run(0, with_poll()), sites[0].run(1, with_poll())];
         let heal = |[one, other]: &mut [Site; 2]| {
             one.host.pull(&other.host);
@@ -85,12 +87,11 @@ proptest! {
                 posts.push(PostId { author: user(who), request: site.last_id() });
             }
             if step > 30 {
-                site.commit(vec![Write::RaiseVersion(14), Write::Index], 1);
+                site.commit(vec![Write::Index], 1);
             }
         }
         heal(&mut sites);
         for site in &mut sites {
-            site.host.write(Write::RaiseVersion(14));
             site.settle();
             site.assert_exact();
         }
@@ -106,21 +107,19 @@ proptest! {
     /// These entries reuse request ids, claim the same names and trim.
     #[test]
     fn entries_in_any_order_keep_the_rows_exact(shuffled in recipes().prop_map(|all| entries(&all)).prop_shuffle()) {
-        let mut site = Site::at("d", 14);
+        let mut site = Site::at("d");
         shuffled.iter().for_each(|entry| site.host.rows.apply(entry));
         site.assert_exact();
     }
 }
 
 #[test]
-fn no_row_is_kept_while_an_older_process_may_write_and_a_build_takes_bounded_steps() {
-    let mut site = Site::new(9, 100);
+fn a_build_takes_bounded_steps() {
+    let mut site = Site::new(100);
     let post = site.run(0, with_poll());
     site.run_all((1..100).map(|who| (who, mark(Collection::Like, &post))));
-    site.commit(vec![Write::Index], 8);
-    assert!(site.host.rows.table(Table::Meta).iter().all(|(key, _)| !key.starts_with(derived::PREFIX)));
-    site.host.write(Write::RaiseVersion(10));
-    for what in ["an upgrade", "a restore"] {
+    site.host.rows = site.backup();
+    for what in ["a store without derived rows", "a restore"] {
         assert_eq!(verify(&site.host.rows), None, "{what}");
         while derived::is_due(&site.host.rows) {
             assert!(site.commit(vec![Write::Index], 8).1.cost.get() < 300, "{what}");
@@ -135,7 +134,7 @@ fn no_row_is_kept_while_an_older_process_may_write_and_a_build_takes_bounded_ste
 /// An unlock approves all requests with one timestamp.
 #[test]
 fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
-    let mut site = Site::new(10, ACCOUNTS);
+    let mut site = Site::new(ACCOUNTS);
     let post = site.run(0, with_poll());
     site.run(0, Operation::set_own(Collection::Locked, Value::On));
     site.run_all((1..ACCOUNTS).map(|who| (who, Operation::follow(name(0)))));
@@ -145,7 +144,7 @@ fn followers_with_the_same_timestamp_have_the_order_of_a_scan() {
 
 #[test]
 fn a_public_post_is_the_last_one_although_a_private_one_has_the_same_time() {
-    let [mut site, mut other] = [Site::new(14, ACCOUNTS), Site::at("b", 14)];
+    let [mut site, mut other] = [Site::new(ACCOUNTS), Site::at("b")];
     let post = site.run(0, with_poll());
     other.host.pull(&site.host);
     site.host.wall.0 += 1_000_000;
@@ -167,15 +166,20 @@ fn assert_responses_of_a_scan(site: &mut Site, post: &PostId) {
     }
 }
 
-/// A process of the last release may write until the version rises, and would leave the cards outdated.
+/// A store from before version 14 has the other rows, and no cards.
 #[test]
 fn cards_are_added_after_the_upgrade_while_the_other_rows_serve() {
-    let mut site = Site::new(13, 100);
+    let mut site = Site::new(100);
     let post = site.run(0, with_poll());
     site.settle();
     let cards = |site: &Site| (0..100).filter_map(|who| Card::load(&site.host.rows, user(who))).count();
-    assert_eq!((cards(&site), derived::build_progress(&site.host.rows)), (0, None));
-    site.host.write(Write::RaiseVersion(14));
+    // It lacks the position of their build too.
+    let is_of_cards =
+        |key: &[u8]| key == b"xs cards" || (0..100).any(|who| key == crate::social::tables::cards::key(user(who)));
+    for (key, _) in site.host.rows.table(Table::Meta).iter().filter(|(key, _)| is_of_cards(key)) {
+        site.host.rows.delete(Table::Meta, key);
+    }
+    assert_eq!(cards(&site), 0);
     for step in 1..=10 {
         assert!(derived::build_progress(&site.host.rows).unwrap().ends_with("% of the account cards"));
         site.commit(vec![Write::Index], 10);

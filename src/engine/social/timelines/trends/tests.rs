@@ -1,7 +1,6 @@
 //! Trends follow every change, and a flood of newer posts does not displace them.
 
 use crate::replica::caching::cache::Cache;
-use crate::service::Write;
 use crate::service::testing::scale::{OPERATOR, Site, mark, private, register, relate, text};
 use gaggle_base::time::{DAY, micros};
 use gaggle_protocol::model::collection::Collection;
@@ -34,8 +33,11 @@ fn say(words: &str) -> Operation {
 
 #[test]
 fn trends_follow_every_change_with_and_without_derived_rows() {
-    for version in [9, 10] {
-        let mut site = Site::new(version, 9);
+    for has_derived_rows in [false, true] {
+        let mut site = Site::new(9);
+        if !has_derived_rows {
+            site.host.rows = site.backup();
+        }
         let old = site.run(1, say("old"));
         site.run_all((1..4).map(|who| (who, say("#old https://example.org/"))));
         site.host.wall.0 += micros(DAY);
@@ -51,7 +53,6 @@ fn trends_follow_every_change_with_and_without_derived_rows() {
         blocked.run(2, relate(Collection::Block, 0));
         assert_eq!(trending(&blocked), ["", "", ""]);
         site.host.wall.0 += 6 * micros(DAY);
-        site.host.write(Write::RaiseVersion(10));
         site.settle();
         assert_eq!(trending(&site), ["edited", "", ""]);
         site.assert_exact();
@@ -60,7 +61,7 @@ fn trends_follow_every_change_with_and_without_derived_rows() {
 
 #[test]
 fn a_flood_of_posts_neither_displaces_a_trend_nor_is_read() {
-    let mut site = Site::new(10, 4);
+    let mut site = Site::new(4);
     for words in ["#a", "#b", "#c", "#d"] {
         let post = site.run(1, say(words));
         site.run_all([(2, say(words)), (2, mark(Collection::Like, &post)), (3, mark(Collection::Like, &post))]);
@@ -81,7 +82,7 @@ fn a_flood_of_posts_neither_displaces_a_trend_nor_is_read() {
 
 #[test]
 fn newcomers_lift_nothing_once_the_site_is_established() {
-    let mut site = Site::new(14, 4);
+    let mut site = Site::new(4);
     site.host.wall.0 += 6 * micros(DAY);
     site.run_all((10..20).map(|who| (who, register(who))));
     let good = site.run(1, say("good #tea"));

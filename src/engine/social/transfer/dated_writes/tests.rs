@@ -26,7 +26,6 @@ const NOW: u64 = 1_780_000_000_000_000;
 fn upgraded_club() -> Host {
     let mut host = club();
     host.wall = Wall(NOW);
-    host.write(Write::RaiseVersion(7));
     host
 }
 
@@ -64,7 +63,6 @@ fn imported_posts_are_listed_at_their_time_and_never_streamed() {
 fn posts_of_one_time_get_different_ids_and_a_partition_doubles_none() {
     let mut one = upgraded_club();
     let mut other = replica_of(&one);
-    other.write(Write::RaiseVersion(7));
     for host in [&mut one, &mut other] {
         for (who, words) in [(ANN, "ann's"), (BOB, "bob's"), (ANN, "ann's")] {
             host.request(who, "same", Operation::Post(public(THEN, words))).unwrap();
@@ -94,9 +92,6 @@ fn an_impossible_time_or_a_reply_to_another_account_is_rejected() {
     for post in [public(NOW * 2, "future"), public(5, "1970"), reply] {
         assert_eq!(refused(host.try_run(ANN, Operation::Post(post))), ErrorCode::BadRequest);
     }
-    let mut old = club();
-    old.wall = Wall(NOW);
-    assert_eq!(refused(old.try_run(ANN, Operation::Post(public(THEN, "early")))), ErrorCode::NeedsUpgrade);
 }
 
 fn dated_record(op: Operation) -> Operation {
@@ -109,8 +104,6 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
     let mut host = upgraded_club();
     let post = host.publish(CAT, public(THEN, "boosted"));
     let boost = |value| dated_record(Operation::set_post(Collection::Boost, post.clone(), value));
-    assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NeedsUpgrade);
-    host.write(Write::RaiseVersion(9));
     assert_eq!(refused(host.try_run(ANN, boost(Value::On))), ErrorCode::NotOperator);
     let start = host.store_state().vector;
     host.publish(ANN, new_post(Visibility::Public, "today"));
@@ -135,7 +128,6 @@ fn records_of_one_time_keep_their_order_on_every_host_and_are_never_streamed() {
 #[test]
 fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(9));
     host.run(DAN, Operation::follow("ann"));
     host.run(ANN, lock(Value::On));
     let private = host.publish(ANN, new_post(Visibility::Private, "hush"));
@@ -148,7 +140,6 @@ fn a_dated_line_does_not_precede_an_undated_lock_or_follow() {
 #[test]
 fn pages_after_a_cursor_have_imported_posts_and_boosts_once_in_the_order_of_arrival() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(9));
     let boosted = host.publish(CAT, public(THEN - 9, "boosted"));
     host.publish(ANN, public(THEN + 2, "before the cursor"));
     let start = host.store_state().vector;
@@ -180,7 +171,6 @@ fn an_imported_post_whose_id_is_taken_keeps_its_own_edits_and_delete() {
     let [short, long] = gaggle_base::id::RequestId::FORMS.map(|form| form(uuid).to_string());
     for (taken, id) in [("news", "news"), (&*short, &*long), (&*long, &*uuid.simple().to_string())] {
         let mut host = upgraded_club();
-        host.write(Write::RaiseVersion(10));
         host.rules = AdmissionRules::of_import();
         host.request(ANN, taken, Operation::Post(public(THEN - 5_000, "here"))).unwrap();
         let post = PostId { author: user(ANN), request: id.parse().unwrap() };
@@ -209,7 +199,6 @@ fn dated_delete(micros: u64, post: &PostId, parent: Option<&PostId>) -> Dated {
 #[test]
 fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(10));
     host.rules = AdmissionRules::of_import();
     let native = new_post(Visibility::Public, "native");
     let hashed = format!("app-{}", user(ANN));
@@ -229,7 +218,6 @@ fn a_delete_of_an_older_export_spares_another_post_with_its_chosen_id() {
 #[test]
 fn the_imported_delete_of_a_restricted_post_connects_its_thread_only_for_its_audience() {
     let mut host = upgraded_club();
-    host.write(Write::RaiseVersion(10));
     host.rules = AdmissionRules::of_import();
     let root = host.publish(ANN, public(THEN, "root"));
     let gone = PostId { author: user(ANN), request: "gone".parse().unwrap() };

@@ -122,7 +122,6 @@ fn a_revoked_first_key_stays_revoked_after_an_import() {
     let mut from = three_users();
     from.ask(1, Operation::set_password("password").unwrap());
     from.ask(1, Operation::revoke_device(user(1)));
-    from.write(Write::RaiseVersion(3));
     from.try_ask_by(operator_key(), "back", Operation::lockout(user(2)).unwrap()).unwrap();
     let logged = from.export(ExportCursor::default());
     from.write(Write::Truncate(from.store_state().vector));

@@ -57,7 +57,7 @@ fn request(number: u64, name: String) -> ClientFrame {
 
 /// An encoded request whose frame has `length` bytes after its prefix.
 fn request_of(length: usize) -> Vec<u8> {
-    let rest = bytes(&request(1, "n".repeat(1 << 14))).len() - frame::PREFIX_BYTES - (1 << 14);
+    let rest = bytes(&request(1, "n".repeat(1 << 17))).len() - frame::PREFIX_BYTES - (1 << 17);
     let made = bytes(&request(1, "n".repeat(length - rest)));
     assert_eq!(made.len(), frame::PREFIX_BYTES + length);
     made

@@ -1,6 +1,5 @@
 //! Whatever the order of deliveries, the last one says what is true.
 
-use crate::service::Write;
 use crate::service::testing::club::{ANN, BOB, mark, new_post, text};
 use crate::service::testing::federation::{EVE, FAY, HOUR, connected, current};
 use crate::service::testing::host::{Host, user};
@@ -113,7 +112,6 @@ fn a_rejected_follow_is_undone_once() {
 #[test]
 fn a_fetcher_on_the_other_side_of_a_partition_gets_the_changes_after_the_merge() {
     let (mut first, mut second) = partition();
-    [&mut first, &mut second].into_iter().for_each(|host| _ = host.write(Write::RaiseVersion(14)));
     let [edited, deleted, kept] = ["a", "b", "c"].map(|words| first.publish(BOB, new_post(Visibility::Public, words)));
     second.pull(&first);
     first.run(BOB, Operation::edit(edited.clone(), text("again")));

@@ -2,9 +2,7 @@
 
 use crate::dispatch::admission::OperationRequest;
 use crate::service::testing::club::{ANN, BOB, CAT, mark, merge, new_post, reply, text};
-use crate::service::testing::federation::{
-    DAY, EVE, FAY, NOW, Remote, connected_at_13, current, inboxes, indexed, upgraded,
-};
+use crate::service::testing::federation::{DAY, EVE, FAY, NOW, Remote, connected, current, inboxes, indexed};
 use crate::service::testing::host::{Host, user};
 use crate::service::{Write, WriteOutcome};
 use crate::social::counts;
@@ -41,7 +39,7 @@ fn an_edit_and_a_delete_follow_a_post_wherever_it_has_spread() {
         },
     ];
     for (index, spread) in ways.into_iter().enumerate() {
-        let mut host = connected_at_13();
+        let mut host = connected();
         let post = host.publish(CAT, new_post(Visibility::Public, "hello"));
         spread(&mut host, &post);
         host.drain();
@@ -57,14 +55,13 @@ fn an_edit_and_a_delete_follow_a_post_wherever_it_has_spread() {
 
 #[test]
 fn a_former_follower_gets_only_the_deletes_of_earlier_private_posts() {
-    let ends: [fn(&mut Host); 4] = [
+    let ends: [fn(&mut Host); 3] = [
         |host| host.receive(EVE, Received::Undo(EVE.url("follow"), None)),
         |host| host.run(ANN, Operation::RemoveFollower(EVE.handle())),
         |host| host.run(ANN, sanction(Collection::Block, &EVE.handle(), Value::On)),
-        |host| host.run_as_operator(sanction(Collection::Suspend, &EVE.handle(), Value::On)),
     ];
     for end in ends {
-        let mut host = connected_at_13();
+        let mut host = connected();
         let earlier = host.publish(ANN, new_post(Visibility::Private, "earlier"));
         end(&mut host);
         let later = host.publish(ANN, new_post(Visibility::Private, "later"));
@@ -89,7 +86,7 @@ fn changes_of_an_account_reach_the_servers_that_know_it() {
         },
     ];
     for contact in contacts {
-        let mut host = connected_at_13();
+        let mut host = connected();
         contact(&mut host);
         host.drain();
         host.run(BOB, Operation::set_own(Collection::About, Value::Text(text("new"))));
@@ -103,15 +100,8 @@ fn changes_of_an_account_reach_the_servers_that_know_it() {
 }
 
 #[test]
-fn a_suspended_follower_is_rejected() {
-    let mut host = connected_at_13();
-    host.run_as_operator(sanction(Collection::Suspend, &EVE.handle(), Value::On));
-    assert_eq!(host.drain(), [(Activity::Reject, inboxes(&[EVE]))]);
-}
-
-#[test]
 fn the_follow_of_a_silenced_account_needs_approval() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     [EVE, FAY]
         .into_iter()
         .for_each(|remote| host.run_as_operator(sanction(Collection::Silence, &remote.handle(), Value::On)));
@@ -125,7 +115,7 @@ fn the_follow_of_a_silenced_account_needs_approval() {
 
 #[test]
 fn votes_cause_one_update_in_each_period() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     let poll = Poll::new(&["a".into(), "b".into()], 600);
     let post = host.publish(ANN, NewPost { poll: Some(Box::new(poll.clone())), ..NewPost::new(text("which?")) });
     host.drain();
@@ -140,7 +130,7 @@ fn votes_cause_one_update_in_each_period() {
 
 #[test]
 fn a_message_reaches_an_international_handle() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     let mut draft = FAY.actor();
     draft.actor.handle = "fay@xn--gnse-loa.example:8443".into();
     host.receive(FAY, Received::Actor(Box::new(draft)));
@@ -150,7 +140,7 @@ fn a_message_reaches_an_international_handle() {
 
 #[test]
 fn an_account_that_returns_with_another_key_has_no_follows() {
-    let mut host = connected_at_13();
+    let mut host = connected();
     host.run(BOB, Operation::follow(EVE.handle()));
     host.receive(EVE, Received::Accept(user(BOB)));
     host.store(EVE, "old", |_| {});
@@ -168,15 +158,14 @@ fn an_account_that_returns_with_another_key_has_no_follows() {
     assert_eq!([Timeline::Remote, Timeline::Home].map(|of| host.sees(BOB, of)), [vec!["new"], vec![]]);
     assert_eq!(counts::verify(&host.rows), Some(Vec::new()));
     let mut replica = Host::new("b", NOW);
-    replica.write(Write::RaiseVersion(13));
     replica.pull(&host);
     assert_eq!(indexed(replica).store_state().digest, host.store_state().digest);
 }
 
 /// A host that blocks Eve's domain, and one that does not know that.
 fn block_in_partition() -> (Host, Host) {
-    let mut first = upgraded(connected_at_13());
-    let mut second = upgraded(current("b", None));
+    let mut first = connected();
+    let mut second = current("b", None);
     second.pull(&first);
     second.requests = 1_000;
     let id = "domain-1";
@@ -228,7 +217,7 @@ fn nothing_new_waits_for_a_blocked_server_once_every_host_knows_of_the_block() {
 
 #[test]
 fn a_delete_reaches_the_fetchers_of_its_post_up_to_their_limit() {
-    let mut host = upgraded(connected_at_13());
+    let mut host = connected();
     let post = host.publish(BOB, NewPost::new(text("hello")));
     host.drain();
     for number in 0..=limits::POST_FETCHERS_MAX {

@@ -34,15 +34,16 @@ fn misindex(site: &mut Site) {
 #[test]
 fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
     let digest = |site: &Site| site.host.store_state().digest;
-    let mut site = Site::new(9, 1);
+    let mut site = Site::new(1);
     site.run_all(vec![(0, Operation::post(text("#café @u00000"))); 70]);
+    // A store from before version 10 has no derived rows, and its digest covers those lists.
+    site.host.rows = site.backup();
+    site.host.rows.delete(Table::Meta, b"local digest");
     let mut other = site.copy();
     misindex(&mut other);
     assert!(digest(&site) != digest(&other) && digests_are_comparable(digest(&site), digest(&other)));
-    site.host.write(Write::RaiseVersion(10));
     site.settle();
     assert!(!digests_are_comparable(digest(&site), digest(&other)));
-    other.host.write(Write::RaiseVersion(10));
     other.settle();
     assert_eq!((digest(&site), site.host.rows.merged()), (digest(&other), other.host.rows.merged()));
 
@@ -60,7 +61,7 @@ fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
 
 #[test]
 fn a_check_of_the_store_still_notices_a_lost_row_of_those_lists() {
-    let mut site = Site::new(10, 1);
+    let mut site = Site::new(1);
     site.run(0, Operation::post(text("#café @u00000")));
     let is_whole = |site: &Site| {
         let mut sum = DigestSum::default();
@@ -80,7 +81,7 @@ fn a_check_of_the_store_still_notices_a_lost_row_of_those_lists() {
 fn a_hashtag_with_an_unknown_letter_replicates_but_is_not_admitted() {
     let decode = |tag: &str| rows::decode::<Hashtag>(&rows::encode(&tag));
     assert_eq!(["", "Tag", "a b", "a\0", "12", "a\u{85}"].map(decode), [const { None }; 6]);
-    let mut site = Site::new(10, 1);
+    let mut site = Site::new(1);
     let tag = decode("a\u{50000}").unwrap();
     let follow =
         Record { collection: Collection::FollowTag, key: RecordKey::Tag(tag.clone()), value: record::Value::On };

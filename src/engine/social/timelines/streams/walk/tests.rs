@@ -89,7 +89,7 @@ fn each_stream_delivers_the_events_of_its_timeline() {
     // The reply was deleted before the streams advanced, so they deliver only its delete.
     let expected: [&[&str]; 7] = [
         &[text, edited, deleted, "boost undone"],
-        &["mention by bob", "join by ann", edited, deleted],
+        &["mention by bob", "follow by ann", edited, deleted],
         &[text, edited, deleted],
         &[deleted],
         &[text, edited, deleted],

@@ -13,18 +13,6 @@ use gaggle_protocol::model::requests::query::{ListPart, Query};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::users::account::Device;
 
-/// The starts of its lines in `wire-1.txt`.
-pub(super) const EARLIER_PROTOCOL: &[&str] = &[
-    "question ",
-    "client Request.Write",
-    "client Request.Import",
-    "client Request.List",
-    "client Request.Timeline",
-    "client Follow",
-    "server Response.Answer",
-    "feed Items",
-];
-
 fn bytes(name: &str) -> Vec<u8> {
     let lines = recorded("wire-1.txt");
     unhex(lines.lines().find_map(|line| line.strip_prefix(&format!("{name} "))).unwrap())
