@@ -174,7 +174,7 @@ impl Seeder {
         let inbox = format!("{uri}/inbox");
         let actor = v2::Value::of(&RemoteActor { uri, handle, inbox, profile, ..RemoteActor::default() });
         let mut payload =
-            Payload::Record(Record { collection: Collection::HomeRead, key: RecordKey::Own, value: Value::Off }).into();
+            Payload::Record(Record { collection: Collection::HomeRead, key: RecordKey::Own, value: Value::Off });
         if let v2::Payload::Record(record) = &mut payload {
             record.collection = Collection::RemoteActor;
             record.value = actor;
@@ -187,8 +187,7 @@ impl Seeder {
         let at = self.accounts.time(self.writes);
         let author = self.users[account as usize];
         let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
-        let mut payload =
-            Payload::Post(Post { reply_to, ..Post::from_parts(text.parse()?, Default::default()) }).into();
+        let mut payload = Payload::Post(Post { reply_to, ..Post::from_parts(text.parse()?, Default::default()) });
         let mut id = PostId { author, request: request_id(at) };
         if let v2::Payload::Post(post) = &mut payload
             && (self.accounts.is_remote)(account)
@@ -233,7 +232,7 @@ impl Seeder {
     fn write(&mut self, account: u64, payload: Payload) -> Result<()> {
         let at = self.accounts.time(self.writes);
         self.writes += 1;
-        self.push(account, at, &request_id(at), &payload.into())
+        self.push(account, at, &request_id(at), &payload)
     }
 
     fn push(&mut self, account: u64, at: Wall, request: &RequestId, payload: &v2::Payload) -> Result<()> {

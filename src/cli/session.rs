@@ -257,7 +257,7 @@ impl Session {
             Some(file) => file.topology.hosts.len(),
             None => target.processes.iter().map(|row| row.host).collect::<BTreeSet<_>>().len(),
         };
-        let client = connect(context.output, target, options).await?.into();
+        let client = connect(context.output, target, options).await?;
         Ok(Self(Arc::new(Inner {
             saved: Mutex::new(token),
             client,

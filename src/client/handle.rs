@@ -35,6 +35,7 @@ const CALLS_MAX: usize = limits::CLIENT_REQUESTS_MAX - 128;
 /// Calls may be concurrent; above a limit they wait. Sequential calls take effect in their order, and concurrent calls
 /// in any order.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Client {
     pub(super) session: Arc<Handle>,
     /// The caller, if it is not the session's own key.

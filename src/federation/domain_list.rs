@@ -216,14 +216,14 @@ mod tests {
     use super::*;
 
     fn summary(text: &str) -> Vec<(String, Severity)> {
-        parse(&text).blocks.into_iter().map(|block| (block.domain, block.severity)).collect()
+        parse(text).blocks.into_iter().map(|block| (block.domain, block.severity)).collect()
     }
 
     #[test]
     fn an_export_round_trips() {
         let text = "#domain,#severity,#reject_media,#reject_reports,#public_comment,#obfuscate\n\
                     a.example,silence,true,false,\"spam, \"\"ads\"\"\nand more\",false\nb.example,noop,false,true,,true\n";
-        let list = parse(&text);
+        let list = parse(text);
         assert_eq!(list.blocks[0].public_comment, "spam, \"ads\"\nand more");
         assert_eq!((write(&list.blocks).as_str(), list.skipped), (text, vec![]));
     }
@@ -270,7 +270,7 @@ mod tests {
             "Online,,\n*.ads.example,limit,1",
             r#"[{"domain": "ads.example", "severity": "silence", "reject_media": true, "comment": null}]"#,
         ] {
-            assert_eq!(parse(&text).blocks, expected, "{text}");
+            assert_eq!(parse(text).blocks, expected, "{text}");
         }
         assert_eq!(parse("domain,No pictures\na.example,true").ignored_columns, ["No pictures"]);
         for useless in ["*.org", "{\"domains\": 3}", "[7]", "<html>"] {

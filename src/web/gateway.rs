@@ -368,7 +368,7 @@ async fn try_connect(
     let own = options.topology.process(options.id).and_then(|me| options.topology.host(me.host));
     let near = own.filter(|host| host.has_workers()).map(|host| host.id);
     let client = gaggle_client::Client::connect(servers.identity(identity).near(near).standby(Standby::Next)).await?;
-    Ok((client.of_process().into(), known))
+    Ok((client.of_process(), known))
 }
 
 /// Passes new public keys to the client. At a cluster's first start, a gateway may come up before every process has a key.

@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::{self, Action};
+use gaggle_client::v2::Action;
 use gaggle_client::{ClientError, Identity};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -135,7 +135,7 @@ async fn a_disk_that_fills_refuses_posts_keeps_reads_and_deletes_and_heals() {
     cluster.gaggle(&["login", "ann", "--json", "--via", "lenss3"]).await.json();
     cluster.gaggle(&["post", "before", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
     cluster.gaggle(&["post", "kept", "--json", "--via", "lenss3", "--ack", "all"]).await.json();
-    let bob = v2::Client::from(User::login_at(&cluster, "bob", "lenss3").await.client);
+    let bob = User::login_at(&cluster, "bob", "lenss3").await.client;
     let mark_read = async |home| bob.perform(Action::MarkRead { home: Some(Hlc(home)), notifications: None }).await;
     mark_read(1).await.unwrap();
 

@@ -72,7 +72,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::events::{Event, EventKind, Recorded};
+    use crate::wire::events::{Event, Recorded};
     use gaggle_base::time::Wall;
 
     fn recorded(event: &Event) -> Recorded {

@@ -54,7 +54,6 @@ fn poll_of(poll: &items::Poll, created: Wall) -> Poll {
         seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS),
         multiple: poll.is_multiple,
         hide_totals: poll.hides_totals == Some(true),
-        ..Poll::default()
     }
 }
 

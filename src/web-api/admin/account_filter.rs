@@ -103,7 +103,6 @@ impl Filter {
                 roles,
                 name: self.username.as_deref().map(|name| shorten(name.trim().trim_start_matches('@'))),
                 display_name: self.display_name.as_deref().map(shorten),
-                ..AccountFilter::default()
             },
             origin: self.origin.or(flags.into_iter().find_map(|(flag, origin)| flag?.then_some(origin))),
             domain: self.by_domain.as_deref().map(domain_pattern),

@@ -60,7 +60,6 @@ async fn list(
         is_resolved: (!is_resolved || filter.unresolved != Some(true)).then_some(is_resolved),
         by: name(filter.account_id),
         about: name(filter.target_account_id),
-        ..ReportFilter::default()
     };
     let range = listing::range(&params);
     let page = read(&staff, filter, range).await?;

@@ -132,7 +132,6 @@ impl Page {
             limit: self.limit,
             before_account: self.before_account.filter(|_| until.is_none()),
             after_account: self.after_account,
-            ..TimeRange::default()
         }
     }
 

@@ -93,7 +93,6 @@ impl Readiness {
                 is_listening: true,
                 connections: u32::try_from(connections()).unwrap_or(u32::MAX),
                 certificate_expires: validity.map(|validity| validity.until),
-                ..GatewayReport::default()
             });
             tokio::time::sleep(pause).await;
         }

@@ -96,7 +96,7 @@ impl World {
         };
         let options = host.client_options();
         host.spawn(async move {
-            let client: Client = gaggle_client::Client::connect(options).await.unwrap().of_process().into();
+            let client = Client::connect(options).await.unwrap().of_process();
             // A new cluster first raises its version.
             while client.put_record(SITE_KEY, &identity).await.is_err() {
                 tokio::time::sleep(Duration::from_millis(100)).await;

@@ -46,7 +46,7 @@ async fn a_store_that_lacks_the_space_to_be_packed_raises_an_alarm() {
     cluster.start_host("lenss3");
     cluster.wait("healthy", Status::is_healthy).await;
     let ballast = cluster.fill_disk("lenss3", 250 << 20);
-    let ann = gaggle_client::v2::Client::from(User::login_at(&cluster, "ann", "lenss3").await.client);
+    let ann = User::login_at(&cluster, "ann", "lenss3").await.client;
     // Only a table with over 2,048 rows is packed, and the newest rows are still in the journal.
     for _ in 0..150 {
         futures_util::future::try_join_all((0..20).map(|_| async { ann.post("hello").await })).await.unwrap();

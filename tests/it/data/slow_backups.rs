@@ -58,7 +58,7 @@ async fn back_up_slowly(free_mib: u64, needed_mib: u64) -> Option<String> {
 
     cluster.start_host("lenss3");
     cluster.wait("healthy", Status::is_healthy).await;
-    let ann = Client::from(User::login_at(&cluster, "ann", "lenss3").await.client);
+    let ann = User::login_at(&cluster, "ann", "lenss3").await.client;
     // The rows must not fit into the first part of the upload, and the buffers before it.
     post_many(&ann, 1_500, |_| "🦆".repeat(1_000)).await;
     let ballast = cluster.fill_disk("lenss3", free_mib << 20);

@@ -4,10 +4,6 @@ use super::*;
 use gaggle_base::time::Wall;
 use gaggle_protocol::model::requests::response::{Notification, NotificationKind};
 
-fn events(items: Vec<StreamEvent>) -> Vec<crate::v2::StreamEvent> {
-    items.into_iter().map(Into::into).collect()
-}
-
 #[test]
 fn a_feed_that_waits_for_capacity_causes_one_notice() {
     let mut rig = Rig::served(|_| {});
@@ -33,7 +29,7 @@ fn a_feed_resumes_at_its_cursor_without_duplicates() {
     let frame = items(vec![shown("h3", 2, "p"), shown("h3", 3, "q")], vector("h3", 4));
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
     let posts = vec![shown("h3", 2, "p"), shown("h3", 3, "q")];
-    assert_eq!(out, [Output::FeedItems { feed, items: events(news(posts)), cursor: vector("h3", 4) }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: news(posts), cursor: vector("h3", 4) }]);
     // The primary changes, and the feed moves to the new one.
     rig.frame(1, ServerFrame::Assigned(assignment(("W6", 2))));
     rig.input(Input::Connected { conn: ConnId(3) });
@@ -52,7 +48,7 @@ fn a_feed_resumes_at_its_cursor_without_duplicates() {
     let frame = items(posts, vector("h3", 6));
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(2), frame });
     let posts = vec![shown("h3", 5, "r")];
-    assert_eq!(out, [Output::FeedItems { feed, items: events(news(posts)), cursor: vector("h3", 6) }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: news(posts), cursor: vector("h3", 6) }]);
 }
 
 #[test]
@@ -91,7 +87,7 @@ fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
         let frame = FeedFrame::Events { events: gone(seq), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(stream), frame });
-        assert_eq!(out, [Output::FeedItems { feed, items: events(emitted), cursor: vector("h3", seq) }]);
+        assert_eq!(out, [Output::FeedItems { feed, items: emitted, cursor: vector("h3", seq) }]);
     }
 }
 
@@ -110,7 +106,7 @@ fn an_action_that_is_repeated_much_later_notifies_again() {
         let frame = FeedFrame::Events { events: items.clone(), cursor: vector("h3", seq), token };
         let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
         let items = items.into_iter().take(count).collect();
-        assert_eq!(out, [Output::FeedItems { feed, items: events(items), cursor: vector("h3", seq) }]);
+        assert_eq!(out, [Output::FeedItems { feed, items, cursor: vector("h3", seq) }]);
     }
 }
 
@@ -132,7 +128,7 @@ fn each_version_of_a_post_is_delivered_once() {
     let token = SessionToken::default();
     let frame = FeedFrame::Events { events: items, cursor: cursor.clone(), token };
     let out = rig.input(Input::FeedFrame { feed, stream: StreamId(1), frame });
-    assert_eq!(out, [Output::FeedItems { feed, items: events(vec![post, later]), cursor }]);
+    assert_eq!(out, [Output::FeedItems { feed, items: vec![post, later], cursor }]);
 }
 
 #[test]

@@ -279,7 +279,6 @@ pub(crate) fn relationships(viewer: &Viewer<'_>, accounts: &[String]) -> QueryRe
             blocked: is_on(Collection::Block),
             blocked_by: viewer.is_blocked_by(user).then_some(true),
             suspended: moderation::is_suspended(view.rows, user).then_some(true),
-            ..Relationship::default()
         }
     };
     let users = accounts.iter().take(limits::ANSWER_PEOPLE_MAX).filter_map(|name| names::resolve_name(view.rows, name));

@@ -160,7 +160,6 @@ impl<'a> Inbox<'a> {
             needs_checkpoint: self.needs_checkpoint(stable),
             stable,
             cleared: cleared.parse().map_or(Hlc::ZERO, Hlc),
-            ..InboxState::default()
         }
     }
 

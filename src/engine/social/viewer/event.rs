@@ -73,7 +73,7 @@ impl Toggle {
         let ties = (keys::join([&inbox, &at]), keys::join([&inbox, &keys::timestamp(item.timestamp)]));
         let is_first = listed > 0 && !view.rows.has_any(Table::Topics, &ties.0, &ties.1);
         (is_first && view.sees(item.timestamp, &item.entries))
-            .then(|| Self { record: Record { collection, key, value: Value::On }, notifying: item.timestamp })
+            .then_some(Self { record: Record { collection, key, value: Value::On }, notifying: item.timestamp })
     }
 
     pub(crate) fn of(view: View<'_>, item: &Item) -> Option<Self> {

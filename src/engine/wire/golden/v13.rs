@@ -25,8 +25,7 @@ fn version_13_has_its_golden_bytes() {
         ActTerms { not_after: Some(Wall(400)), is_keyed: true, attempt: Attempt::Resend, ..ActTerms::default() };
     let query = |query| RequestBody::Query(Query::Personal(query));
     let held = [(Origin { host: host(), incarnation: 1 }, Seq(2))].into_iter().collect();
-    let state =
-        InboxState { newest: Hlc(1), needs_checkpoint: true, stable: Hlc(2), cleared: Hlc(3), ..InboxState::default() };
+    let state = InboxState { newest: Hlc(1), needs_checkpoint: true, stable: Hlc(2), cleared: Hlc(3) };
     let collections = [
         Collection::PostAttempt,
         Collection::InboxCheckpoint,

@@ -57,7 +57,6 @@ fn health() -> Vec<Sample> {
             is_listening: true,
             connections: 3,
             certificate_expires,
-            ..GatewayReport::default()
         }),
         alarms: problem.iter().cloned().collect(),
         gauges: vec![Gauge { name: "bytes".into(), value: 300 }],

@@ -134,6 +134,7 @@ fn cases() -> impl Iterator<Item = (usize, usize)> {
 
 /// Lets a post of the second branch reach the first without the narrowing.
 /// Returns both branches, a concurrent post of the first, its cursor before the arrival, and the restricted post.
+#[expect(clippy::fn_params_excessive_bools, reason = "it selects the mutant")]
 fn overtaken(
     (narrowing, route): (usize, usize),
     names_exclusions: bool,

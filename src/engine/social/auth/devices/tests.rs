@@ -128,7 +128,7 @@ fn a_revocation_reads_few_rows_even_with_thousands_of_devices() {
     };
     let revoke = |key| {
         let Operation::Record(set) = Operation::revoke_device(key) else { panic!("a setting") };
-        crate::social::auth::devices::admit(context, &set.into()).map_err(|refusal| refusal.code)
+        crate::social::auth::devices::admit(context, &set).map_err(|refusal| refusal.code)
     };
     assert_eq!(revoke(device(0)), Err(ErrorCode::NotJoined));
     assert!(revoke(device(5)).is_ok());

@@ -191,7 +191,7 @@ fn an_update_without_a_date_can_replace_a_file_or_an_option() {
 }
 
 #[test]
-fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
+fn an_update_without_a_date_is_an_edit() {
     let mut host = connected();
     let old = |words| sent(Arrival::Update, words);
     let mut rendered_again = old("a");
@@ -199,7 +199,6 @@ fn an_update_without_a_date_is_an_edit_before_and_after_the_upgrade() {
     for version in [create("a"), rendered_again, old("b"), old("c"), old("b"), create("late")] {
         version.arrive(&mut host);
     }
-    let mut host = host;
     for version in [update(1, "d"), update(2, "dated").dated(1), update(3, "undated")] {
         version.arrive(&mut host);
     }

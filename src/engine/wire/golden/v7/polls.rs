@@ -29,7 +29,6 @@ fn preview() -> LinkPreview {
         description: "d".into(),
         site: "s".into(),
         image: None,
-        ..LinkPreview::default()
     }
 }
 
@@ -75,7 +74,7 @@ fn reads() -> Vec<Sample> {
     details.quote_policy = Some(QuotePolicy::Public);
     details.may_quote = Some(true);
     details.quotes = Some(2);
-    let days = vec![Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4, ..Activity::default() }];
+    let days = vec![Activity { start: Wall(1), posts: 2, authors: 3, registrations: 4 }];
     let trend = Trend { preview: Some(preview()), ..Trend::from_parts("tea".into(), days.clone()) };
     let query = |name, query| sample(name, RequestBody::Query(query));
     let response = |name, response| sample(name, Response::Queried(response));

@@ -101,8 +101,7 @@ impl<'a> Check<'a> {
     /// Whether the reader is not enough of a member for a post.
     fn is_kept_out(&self, author: UserId, intent: &Intent) -> bool {
         let is_visitor = self.reader.user == UserId::NOBODY;
-        (intent.is_for_members && is_visitor)
-            || (is_visitor && self.history.choices.hides(self.host, author, intent.visibility))
+        is_visitor && (intent.is_for_members || self.history.choices.hides(self.host, author, intent.visibility))
     }
 
     /// Checks that a followers-only boost reaches only followers.
