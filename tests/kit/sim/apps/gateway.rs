@@ -317,7 +317,9 @@ impl World {
             let (terms, not_after) = self.act_terms(request);
             let unread = self.unread(request, &terms);
             let terms = self.unless_caught_up(request, terms);
-            let sent = Sent { number, id, host, request, sent_at: self.clock, not_after, unread, is_abandoned };
+            let attempt = terms.attempt;
+            let sent =
+                Sent { number, id, host, request, sent_at: self.clock, not_after, unread, is_abandoned, attempt };
             self.history.apps.acts[act].attempts.push(sent);
             if self.faults.active && self.apps.dice.chance(DELAYED) {
                 delay += self.apps.dice.between(DELAY.0, DELAY.1);

@@ -31,6 +31,7 @@ use gaggle_base::time::{Hlc, micros};
 use gaggle_client::v2::PostId;
 
 use super::{Guarantee, Verdict, never};
+use gaggle_protocol::model::requests::act::Attempt;
 
 /// A toggle of one user. Users are numbered like their apps.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,6 +79,8 @@ pub(crate) struct Sent {
     pub(crate) host: usize,
     /// Which of the app's requests it belongs to.
     pub(crate) request: u64,
+    /// How its gateway has marked it.
+    pub(crate) attempt: Attempt,
     pub(crate) sent_at: u64,
     /// The latest time that its timestamp can have.
     pub(crate) not_after: u64,
@@ -321,8 +324,10 @@ impl AppHistory {
     fn is_id_open(&self, act: &Act, acknowledged: &Sent) -> bool {
         let mut attempts = act.attempts.iter().filter(|sent| sent.id == acknowledged.id);
         let Some(first) = attempts.next().filter(|first| first.number != acknowledged.number) else { return false };
-        // A gateway marks its own second attempt, which then outranks the first for a while.
-        let lead = if first.request == acknowledged.request { micros(limits::POST_RESEND_LEAD) } else { 0 };
+        // A gateway marks its own second attempt, which then outranks the first for a while. After a primary has returned
+        // an attempt, the next two are both marked.
+        let is_outranked = first.request == acknowledged.request && first.attempt != Attempt::Resend;
+        let lead = if is_outranked { micros(limits::POST_RESEND_LEAD) } else { 0 };
         first.not_after + self.margin() >= acknowledged.sent_at + lead
             || attempts.any(|retry| retry.host != acknowledged.host || retry.is_abandoned)
     }

@@ -23,6 +23,7 @@ fn sent(id: &str, second: u64, host: usize) -> Sent {
         not_after: sent_at + SECOND / 2,
         unread: None,
         is_abandoned: false,
+        attempt: gaggle_protocol::model::requests::act::Attempt::First,
     }
 }
 

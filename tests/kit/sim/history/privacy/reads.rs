@@ -10,7 +10,7 @@ use gaggle_base::error::{ErrorCode, Refusal};
 use gaggle_base::id::{UserId, VersionVector};
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::{
-    Notification, PostId, PostView, Profile, Query, QueryResponse, Related, StreamEvent, Timeline, Visibility,
+    Notification, Payload, PostId, PostView, Profile, Query, QueryResponse, Related, StreamEvent, Timeline, Visibility,
 };
 
 use super::super::{Guarantee, Verdict, never};
@@ -102,6 +102,12 @@ impl<'a> Check<'a> {
     fn is_kept_out(&self, author: UserId, intent: &Intent) -> bool {
         let is_visitor = self.reader.user == UserId::NOBODY;
         is_visitor && (intent.is_for_members || self.history.choices.hides(self.host, author, intent.visibility))
+    }
+
+    /// Whether the host shows the reader's registration. After a loss of data, it may take the reader for a visitor.
+    fn has_account(&self) -> bool {
+        let mut own = self.history.archive.values().filter(|entry| entry.user == self.reader.user);
+        own.any(|entry| matches!(entry.payload, Payload::Register(_)) && self.host.visible.holds(entry.id))
     }
 
     /// Checks that a followers-only boost reaches only followers.
@@ -298,7 +304,8 @@ impl<'a> Check<'a> {
                 self.count_withheld(id, post);
                 continue;
             }
-            never(shown.iter().all(|found| found.id != id.request), Guarantee::P12, || {
+            let is_missing = shown.iter().all(|found| found.id != id.request);
+            never(is_missing && self.has_account(), Guarantee::P12, || {
                 format!("{id:?} does not reach {reader:?}: {:?}, {relations:?}, at {host:?}", post.intent)
             })?;
             self.tally.required += u64::from(visibility.is_restricted() && author != reader.user);
