@@ -301,7 +301,7 @@ async fn a_store_warns_before_its_configured_limit() {
     configure(&cluster, "5 MB");
     assert!(cluster.gaggle(&["config", "check"]).await.err.contains("max_size must be at least 200 MB"));
     configure(&cluster, "200 MB");
-    store::fill(&cluster, "lenss3", 2_200, |_| "🪿".repeat(600), None);
+    store::fill(&cluster, "lenss3", 2_200, |seq| store::incompressible(seq, 600), None);
     cluster.start_host("lenss3");
     eventually("the alarm", async || {
         let ended = cluster.gaggle(&["status", "--timeout", "3"]).await;

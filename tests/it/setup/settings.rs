@@ -15,7 +15,6 @@ use gaggle_testkit::processes::garage::Garage;
 use gaggle_testkit::processes::ports::Ports;
 use gaggle_testkit::processes::site::{Site, eventually};
 use gaggle_testkit::processes::{App, Cluster, PATIENCE, Status, store};
-use std::hash::BuildHasher as _;
 
 const MAIL: &str = "# Our relay.\n[email]\nfrom = 'club@example.org'\nsmtp = 'smtp://127.0.0.1:1'\nusername = 'club'\n\
                     password_file = 'smtp'\n";
@@ -222,16 +221,10 @@ async fn a_host_boots_after_another_machine_unsets_a_value_that_its_file_needs()
     site.wait("A1", "the alarm after a boot", is_reported).await;
 }
 
-/// A post of 4,000 bytes that packing hardly shrinks.
-fn incompressible(seed: u64) -> String {
-    let letter = |at| std::hash::BuildHasherDefault::<std::hash::DefaultHasher>::new().hash_one((seed, at)) % 0xa000;
-    (0..1_000).filter_map(|at| char::from_u32(0x2_0000 + u32::try_from(letter(at)).unwrap())).collect()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_limit_that_fills_the_store_is_confirmed_and_can_be_raised_again() {
     let mut cluster = Cluster::prepare_one_process();
-    store::fill(&cluster, "lenss3", 18_000, incompressible, None);
+    store::fill(&cluster, "lenss3", 18_000, |seq| store::incompressible(seq, 1_000), None);
     cluster.start_host("lenss3");
     let gaggle = async |words: &str| cluster.gaggle(&words.split(' ').chain(["--json"]).collect::<Vec<_>>()).await;
     cluster.wait("healthy", Status::is_healthy).await;

@@ -1,5 +1,7 @@
 //! A host's store, filled through its own interface before the host starts.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+
 use gaggle_base::id::{EntryId, Origin, PublicKey, Seq, UserId, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_engine::replica::log::EntryBatch;
@@ -46,6 +48,12 @@ pub fn open(cluster: &Cluster, host: &str) -> LmdbStore {
 /// Commits so many entries with these texts, and perhaps something else.
 pub fn fill(cluster: &Cluster, host: &str, entries: u64, text: impl Fn(u64) -> String, last: Option<Write>) {
     fill_log(cluster, (host, origin()), entries, text, last);
+}
+
+/// A text with so many letters of four bytes, which packing hardly shrinks.
+pub fn incompressible(seed: u64, letters: usize) -> String {
+    let letter = |at| BuildHasherDefault::<DefaultHasher>::new().hash_one((seed, at)) % 0xa000;
+    (0..letters).filter_map(|at| char::from_u32(0x2_0000 + u32::try_from(letter(at)).unwrap())).collect()
 }
 
 /// [`fill`] for the log of any origin.

@@ -155,7 +155,7 @@ pub(super) async fn write(scene: &Scene, postgres: &Postgres) -> Known {
         "RAILS_ENV=development".to_owned(),
         format!("LOCAL_DOMAIN={}", scene.site.gateway()),
         format!("export ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY=\"{PRIMARY_KEY}\""),
-        format!("ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT={SALT} # from the setup"),
+        format!("ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT='{SALT}' # from the setup"),
     ];
     std::fs::write(&environment, lines.join("\r\n")).unwrap();
     let picture = "media_attachments/files/000/000/031/original/one.png";
