@@ -225,7 +225,7 @@ fn the_remote_posts_of_version_11_expire_after_the_upgrade() {
     host.requests = 1_000;
     assert_eq!(host.sees(CAT, Timeline::Remote), ["edited", "long"]);
     host.take_epoch();
-    let mut replica = Host { rows: host.rows.clone(), ..Host::new("b", NOW) };
+    let mut replica = Host { rows: host.rows.clone(), epoch: host.epoch, ..Host::new("b", NOW) };
     expire(&mut host);
     replica.pull(&host);
     for one in [&host, &replica] {
