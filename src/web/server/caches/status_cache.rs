@@ -26,13 +26,21 @@ const ACCOUNT_BYTES: usize = 512;
 /// A serialized `Status` entity.
 pub(crate) type StatusJson = Arc<RawValue>;
 
-/// Statuses by the timestamp of their post or boost.
+/// The timestamp of a post or boost, and whether the status is its author's version. Only that names the app, and most
+/// notifications have it.
+type Key = (Hlc, bool);
+
+fn key_of(post: &PostView) -> Key {
+    (post.timestamp.hlc, post.details.app.is_some())
+}
+
+/// The cached statuses.
 #[derive(Default)]
 pub(crate) struct StatusCache(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {
-    all: BTreeMap<Hlc, Box<Entry>>,
+    all: BTreeMap<Key, Box<Entry>>,
     bytes: usize,
 }
 
@@ -51,7 +59,7 @@ impl StatusCache {
     /// The cached status of a post, if it has a valid one.
     pub(crate) fn get(&self, post: &PostView, is_current: impl Fn(&AccountRef) -> bool) -> Option<StatusJson> {
         let entries = self.lock();
-        let entry = entries.all.get(&post.timestamp.hlc)?;
+        let entry = entries.all.get(&key_of(post))?;
         (is_same(&entry.post, post) && entry.accounts.iter().all(is_current)).then(|| Arc::clone(&entry.json))
     }
 
@@ -80,12 +88,12 @@ impl StatusCache {
 impl Entries {
     /// Whether a status would not be the first to be dropped from a nearly full cache.
     fn would_keep(&self, at: Hlc) -> bool {
-        self.bytes < BYTES_MAX / 16 * 15 || self.all.first_key_value().is_none_or(|(oldest, _)| *oldest <= at)
+        self.bytes < BYTES_MAX / 16 * 15 || self.all.first_key_value().is_none_or(|((oldest, _), _)| *oldest <= at)
     }
 
     fn insert(&mut self, entry: Entry) {
         self.bytes += entry.bytes();
-        self.bytes -= self.all.insert(entry.post.timestamp.hlc, Box::new(entry)).map_or(0, |old| old.bytes());
+        self.bytes -= self.all.insert(key_of(&entry.post), Box::new(entry)).map_or(0, |old| old.bytes());
         while self.bytes > BYTES_MAX
             && let Some((_, oldest)) = self.all.pop_first()
         {
@@ -111,9 +119,8 @@ fn is_reusable(post: &PostView) -> bool {
     let details = &post.details;
     details.poll.is_none()
         && details.annotations.is_none()
-        && details.app.is_none()
         && details.restriction.is_none()
-        && details.marks.is_empty()
+        && (details.marks.is_empty() || details.app.is_some())
         && post.quoted().is_none_or(is_reusable)
 }
 
@@ -184,6 +191,6 @@ mod tests {
         assert!(entries.would_keep(Hlc(1)));
         entries.bytes = BYTES_MAX;
         assert_eq!([1, 2].map(|at| entries.would_keep(Hlc(at))), [false, true]);
-        assert_eq!(entries.all.into_keys().collect::<Vec<_>>(), [Hlc(2), Hlc(3)]);
+        assert_eq!(entries.all.into_keys().collect::<Vec<_>>(), [(Hlc(2), false), (Hlc(3), false)]);
     }
 }
