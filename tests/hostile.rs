@@ -127,6 +127,7 @@ fn samples() -> Vec<Vec<u8>> {
         before: None,
         after: None,
         floor: None,
+        selection: None,
     }));
     let status = PrimaryStatus {
         epoch: Epoch(2),
@@ -395,6 +396,7 @@ fn a_token_or_cursor_of_more_origins_than_a_cluster_has_is_refused() {
             before: None,
             after: None,
             floor: None,
+            selection: None,
         }));
         let frames = [
             asked(&long, RequestBody::PROBE),

@@ -18,3 +18,5 @@ pub const SEARCHED_LINKS: u16 = 18;
 pub const LATE_UPDATES: u16 = 18;
 /// A duration in a setting may have several parts, and more units.
 pub const DURATIONS: u16 = 18;
+/// The primary selects posts, notifications and pages of lists, and counts the uses of featured hashtags.
+pub const SELECTIONS: u16 = 18;

@@ -60,7 +60,7 @@ impl PostView {
 
 impl Notification {
     pub fn from_parts(kind: NotificationKind, by: String, timestamp: Timestamp) -> Self {
-        Self { kind, by, timestamp, post: None, warning: None, notice: None, date: None }
+        Self { kind, by, timestamp, post: None, warning: None, notice: None, date: None, further: None, omitted: None }
     }
 }
 

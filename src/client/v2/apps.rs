@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use tokio::time::{sleep, timeout};
 
-use super::Timestamp;
 use crate::error::ClientError;
 use crate::handle::Client;
 use gaggle_base::id::RequestId;
@@ -15,6 +14,7 @@ use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::query::Query;
 use gaggle_protocol::model::requests::response::{Notification, PostView, QueryResponse};
 use gaggle_protocol::model::users::inbox::InboxState;
+use gaggle_protocol::model::users::inbox_selection::InboxSelection;
 use gaggle_protocol::model::users::personal::PersonalQuery;
 use gaggle_protocol::reads;
 
@@ -119,19 +119,45 @@ impl Client {
         Ok(None)
     }
 
-    /// [`Self::open_inbox`] and the first [`Self::inbox_page`] in one query. `None` if that is not enough, as when the inbox
-    /// needs a checkpoint first.
-    pub async fn inbox_top(&self, limit: u32) -> Result<Option<(InboxState, Vec<Notification>)>, ClientError> {
-        let page = self.query(Query::Personal(PersonalQuery::InboxPage(None, limit)), Some).await?;
-        let QueryResponse::Notifications { found, next: None, inbox, .. } = page else { return Ok(None) };
-        Ok(inbox.filter(|state| !state.needs_checkpoint).map(|state| (state, found)))
-    }
-
-    /// At least `limit` notifications, or all, after [`Self::open_inbox`]. Late items that have arrived since are left out.
-    pub async fn inbox_page(&self, before: Option<Timestamp>, limit: u32) -> Result<Vec<Notification>, ClientError> {
-        let query = |before: Option<Timestamp>, limit| {
-            Query::Personal(PersonalQuery::InboxPage(before.map(|before| before.hlc), limit))
+    /// One response with the selected notifications before a position. Late items are left out until
+    /// [`Self::open_inbox`] has moved them. Any selection but the default needs cluster version 18.
+    pub async fn inbox_page(
+        &self,
+        before: Option<Hlc>,
+        limit: u32,
+        selection: &InboxSelection,
+    ) -> Result<InboxPage, ClientError> {
+        let sent = (*selection != InboxSelection::default()).then(|| Box::new(selection.clone()));
+        let take = |response| {
+            let QueryResponse::Notifications { found, next, inbox, .. } = response else { return None };
+            Some(InboxPage { found: unfolded(found, selection), next, state: inbox })
         };
-        Ok(self.scan_notifications(before, limit, query).await?.0)
+        self.query(Query::Personal(PersonalQuery::InboxPage(before, limit, sent)), take).await
     }
+}
+
+/// A page in which the sampled members of each group stand at their own positions, with the group's post.
+fn unfolded(mut found: Vec<Notification>, selection: &InboxSelection) -> Vec<Notification> {
+    let mut members = Vec::new();
+    for first in &mut found {
+        let further = first.further.take().into_iter().flatten();
+        members.extend(further.map(|member| Notification { post: first.post.clone(), ..member }));
+    }
+    if !members.is_empty() {
+        found.append(&mut members);
+        let order = |at: Hlc| if selection.from_oldest { at.0 } else { u64::MAX - at.0 };
+        found.sort_by_cached_key(|one| order(one.timestamp.hlc));
+    }
+    found
+}
+
+/// What [`Client::inbox_page`] returns.
+#[derive(Debug)]
+pub struct InboxPage {
+    /// The notifications, in the order of the selection.
+    pub found: Vec<Notification>,
+    /// The position beyond which to continue, if the response has ended before the limit was reached.
+    pub next: Option<Hlc>,
+    /// The state of the inbox, if the page has no upper bound. Unless that needs a checkpoint, the inbox need not be opened.
+    pub state: Option<InboxState>,
 }

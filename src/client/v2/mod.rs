@@ -42,6 +42,7 @@ mod waves;
 mod write;
 
 pub use crate::handle::Client;
+pub use apps::InboxPage;
 pub use read::first_of;
 pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
 pub use stream::Stream;
@@ -67,6 +68,7 @@ pub use gaggle_protocol::model::requests::dated::Dated;
 pub use gaggle_protocol::model::requests::dated::DatedWrite;
 pub use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
 pub use gaggle_protocol::model::requests::operation::Operation;
+pub use gaggle_protocol::model::requests::post_selection::{Omitted, PostOrigin, PostSelection};
 pub use gaggle_protocol::model::requests::query::{
     DirectoryOrder, ListPart, PostsQuery, Query, ReadOnes, Related, Scope, StreamKind, TimeRange, Timeline,
 };
@@ -76,6 +78,7 @@ pub use gaggle_protocol::model::requests::response::{
 pub use gaggle_protocol::model::requests::trend::{Activity, Trend, TrendKind};
 pub use gaggle_protocol::model::users::account::ProfileExtras;
 pub use gaggle_protocol::model::users::account::{Device, FollowState, Profile, Relationship};
+pub use gaggle_protocol::model::users::inbox_selection::{GROUP_SAMPLE, GroupDetail, InboxSelection};
 pub use gaggle_protocol::model::users::personal::PersonalQuery;
 pub use gaggle_protocol::order::Timestamp;
 pub use gaggle_protocol::wire::client::Written;

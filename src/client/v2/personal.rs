@@ -84,7 +84,11 @@ impl Client {
 
     /// The profiles of a list's members.
     pub async fn list_members(&self, list: u64) -> Result<Vec<Profile>, ClientError> {
-        let names = self.read(reads::accounts::list_members(list)).await?;
+        self.profiles_of(&self.read(reads::accounts::list_members(list)).await?).await
+    }
+
+    /// The profiles of any number of accounts. Unknown names are omitted.
+    pub async fn profiles_of(&self, names: &[String]) -> Result<Vec<Profile>, ClientError> {
         let mut members = Vec::new();
         for names in names.chunks(gaggle_base::limits::ANSWER_PEOPLE_MAX) {
             members.extend(self.profiles(Query::Profiles(names.to_vec())).await?);

@@ -9,13 +9,14 @@ use crate::handle::Client;
 use gaggle_base::convert::to_usize;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{UserId, VersionVector};
-use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_base::{capability, limits};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::posts::post::ConversationId;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::export::{ExportCursor, ExportItem};
-use gaggle_protocol::model::requests::query::{ListPart, PostsQuery, Query, ReadOnes, Scope, Timeline};
+use gaggle_protocol::model::requests::post_selection::{Omitted, PostSelection};
+use gaggle_protocol::model::requests::query::{ListPart, PostsQuery, Query, ReadOnes, Scope, TimeRange, Timeline};
 use gaggle_protocol::model::requests::response::{Conversation, Notification, PostView, QueryResponse};
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::text::TextLimit;
@@ -105,7 +106,7 @@ impl TimelineRequest {
                 // The server does not know of this end, and begins with the newest.
                 body.limit = limits::TIMELINE_POSTS_MAX;
             }
-            let (mut posts, mut more, cursor) = self.client.posts(body).await?;
+            let (mut posts, mut more, cursor) = self.client.posts(self.client.deadline(), body).await?;
             let first = posts.first().map(|post| post.timestamp);
             let last = posts.last().map(|post| post.cursor.clone());
             let is_early = |post: &PostView| self.not_before.is_some_and(|time| post.listed_at() < time);
@@ -224,43 +225,92 @@ impl Client {
 
     /// Reads one page of a timeline, the oldest post first.
     pub async fn page(&self, of: Timeline, page: PageOf, limit: u32) -> Result<Vec<PostView>, ClientError> {
-        self.page_above(None, of, page, limit).await
-    }
-
-    /// [`Self::page`] with a [`PostsQuery::floor`].
-    pub async fn page_above(
-        &self,
-        floor: Option<Hlc>,
-        of: Timeline,
-        page: PageOf,
-        limit: u32,
-    ) -> Result<Vec<PostView>, ClientError> {
         let (before, after) = match page {
-            PageOf::Newest { before } => (before.and_then(first_of), None),
+            PageOf::Newest { before } => (before, None),
             PageOf::After(after) => (None, Some(after)),
         };
-        let mut query = PostsQuery { before, after, floor, ..PostsQuery::newest(of, limit) };
-        if !matches!(query.of, Timeline::Search(_)) {
-            return self.posts(query).await.map(|(posts, ..)| posts);
+        // A search that scans far returns what it has found so far, and a caller may take a short page for the last one.
+        if matches!(of, Timeline::Search(_)) {
+            let range = TimeRange { before, limit: limit.min(limits::ANSWER_POSTS_MAX), ..TimeRange::ALL };
+            return Ok(self.select(of, &PostSelection::ALL, range).await?.into_iter().rev().collect());
         }
-        // A search that scans far returns what it has found so far, and apps take a short page for the last one.
-        let mut page = Vec::new();
-        query.after = None;
-        query.limit = limit.min(limits::ANSWER_POSTS_MAX);
+        let query = PostsQuery { before: before.and_then(first_of), after, ..PostsQuery::newest(of, limit) };
+        Ok(self.posts(self.deadline(), query).await?.0)
+    }
+
+    /// Reads the selected posts of a timeline in a range, the newest first. It returns fewer than the range's limit only
+    /// if there are no more. A search cannot be read from its oldest end.
+    pub async fn select(
+        &self,
+        of: Timeline,
+        selection: &PostSelection,
+        range: TimeRange,
+    ) -> Result<Vec<PostView>, ClientError> {
+        let deadline = self.deadline();
+        let is_marked = matches!(of, Timeline::Marked(_));
+        let is_inside = |at: Hlc| Some(at) > range.after && range.before.is_none_or(|before| at < before);
+        // A post that two hosts accepted may be listed below its own id.
+        let is_bound = |post: &PostView| {
+            Some(post.details.created) == range.before && post.details.boosted_by.is_none() && !is_marked
+        };
+        let mut query = PostsQuery {
+            before: range.before.and_then(first_of),
+            after: range.from_oldest.then(|| range.after.unwrap_or_default()),
+            floor: Some(range.after.map_or(Hlc::ZERO, |after| Hlc(after.0.saturating_add(1)))),
+            selection: self.sendable(selection).await?,
+            ..PostsQuery::newest(of, range.limit.min(limits::ANSWER_POSTS_MAX))
+        };
+        let mut found = Vec::new();
         loop {
-            let (older, more, _) = self.posts(query.clone()).await?;
-            query.before = older.first().map(|post| post.timestamp);
-            query.limit = query.limit.saturating_sub(u32::try_from(older.len()).unwrap_or(u32::MAX));
-            page.splice(..0, older);
-            if !more || query.limit == 0 || query.before.is_none() {
-                return Ok(page);
+            let (mut posts, more, _) = self.posts(deadline, query.clone()).await?;
+            if !range.from_oldest {
+                posts.reverse();
             }
+            let last = posts.last().map(|post| post.timestamp);
+            let has_more = more || posts.len() == to_usize(query.limit);
+            // During an upgrade the primary does not get the selection.
+            posts.retain(|post| is_inside(post.timestamp.hlc) && !is_bound(post) && selection.admits(post));
+            // Posts are large, and most pages are one response, which this does not copy.
+            if found.is_empty() {
+                found = posts
+            } else {
+                found.extend(posts)
+            }
+
+            let Some(last) = last.filter(|last| has_more && is_inside(last.hlc) && found.len() < to_usize(range.limit))
+            else {
+                break;
+            };
+            query.limit = query.limit.saturating_mul(2).min(limits::ANSWER_POSTS_MAX);
+            if range.from_oldest { query.after = Some(last.hlc) } else { query.before = Some(last) }
         }
+        found.truncate(to_usize(range.limit));
+        if range.from_oldest {
+            found.reverse();
+        }
+        Ok(found)
+    }
+
+    /// The post with a timestamp, its ancestors and the replies below it, the oldest first. It may be empty for a
+    /// [lone post](Omitted::LonePost).
+    pub async fn context(&self, at: Hlc) -> Result<Vec<PostView>, ClientError> {
+        let selection = self.sendable(&PostSelection::ALL.without([Omitted::LonePost])).await?;
+        let query = PostsQuery { selection, ..PostsQuery::newest(Timeline::Context(at), limits::ANSWER_POSTS_MAX) };
+        Ok(self.posts(self.deadline(), query).await?.0)
+    }
+
+    /// A selection for a query, unless it selects everything or a primary may not understand it.
+    async fn sendable(&self, selection: &PostSelection) -> Result<Option<Box<PostSelection>>, ClientError> {
+        let is_sent = *selection != PostSelection::ALL && self.supports(capability::SELECTIONS).await?;
+        Ok(is_sent.then(|| Box::new(selection.clone())))
     }
 
     /// One response with posts, whether there are more, and its cursor. It continues past posts that the reader does not get.
-    async fn posts(&self, mut query: PostsQuery) -> Result<(Vec<PostView>, bool, VersionVector), ClientError> {
-        let deadline = self.deadline();
+    async fn posts(
+        &self,
+        deadline: Instant,
+        mut query: PostsQuery,
+    ) -> Result<(Vec<PostView>, bool, VersionVector), ClientError> {
         loop {
             match self.query_until(deadline, Query::Posts(query.clone()), Some).await {
                 Ok(QueryResponse::Posts { posts, more, cursor, .. }) => return Ok((posts, more, cursor)),
@@ -327,23 +377,9 @@ impl Client {
     pub async fn notifications(
         &self,
         read: ReadOnes,
-        before: Option<Timestamp>,
-    ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
-        self.scan_notifications(before, limits::ANSWER_NOTIFICATIONS_MAX, |before, limit| Query::Notifications {
-            read,
-            before,
-            limit,
-        })
-        .await
-    }
-
-    /// Repeats a query for notifications until a page is full or its scan has ended.
-    pub(super) async fn scan_notifications(
-        &self,
         mut before: Option<Timestamp>,
-        mut limit: u32,
-        query: impl Fn(Option<Timestamp>, u32) -> Query,
     ) -> Result<(Vec<Notification>, VersionVector), ClientError> {
+        let mut limit = limits::ANSWER_NOTIFICATIONS_MAX;
         let deadline = self.deadline();
         let mut all = Vec::new();
         let mut first = None;
@@ -355,7 +391,8 @@ impl Client {
                     None
                 }
             };
-            let (found, cursor, next) = match self.query_until(deadline, query(before, limit), take).await {
+            let query = Query::Notifications { read, before, limit };
+            let (found, cursor, next) = match self.query_until(deadline, query, take).await {
                 Ok(response) => response,
                 // What was found is better than nothing.
                 Err(_) if !all.is_empty() => break,
@@ -379,8 +416,9 @@ impl Client {
         let mut limit = limit.min(limits::ANSWER_NOTIFICATIONS_MAX);
         let mut all = Vec::new();
         loop {
-            let (found, next) =
-                self.query_until(deadline, Query::Conversations { before, limit }, take_conversations).await?;
+            let (found, next) = self
+                .query_until(deadline, Query::Conversations { before, limit, after: None }, take_conversations)
+                .await?;
             limit = limit.saturating_sub(u32::try_from(found.len()).unwrap_or(u32::MAX));
             all.extend(found);
             before = next;
@@ -388,6 +426,17 @@ impl Client {
                 return Ok(all);
             }
         }
+    }
+
+    /// Up to `limit` conversations between two positions, the most recent first. They are those that directly follow the
+    /// lower one. It needs [`capability::SELECTIONS`].
+    pub async fn conversations_after(
+        &self,
+        after: Hlc,
+        before: Option<Hlc>,
+        limit: u32,
+    ) -> Result<Vec<Conversation>, ClientError> {
+        Ok(self.query(Query::Conversations { before, limit, after: Some(after) }, take_conversations).await?.0)
     }
 
     /// One conversation, unless the caller has no message in it or has removed it.

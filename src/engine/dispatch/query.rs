@@ -35,6 +35,7 @@ use gaggle_base::topology::{EngineSettings, Readers};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::files::MediaId;
 use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::post_selection::CONDITIONS_MAX;
 use gaggle_protocol::model::requests::query::{PostsQuery, Query, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
@@ -177,7 +178,7 @@ impl QueryRequest {
                 QueryResponse::Totals { accounts: rows.count(Table::Names), posts: posts::unrestricted_count(rows) }
             }
             Query::Export(cursor, scope) => export::read(view, user, cursor.clone(), *scope)?,
-            Query::Conversations { before, limit, .. } => conversations::list(viewer, *before, *limit),
+            Query::Conversations { before, after, limit } => conversations::list(viewer, *before, *after, *limit),
             Query::Conversation(id) => conversations::one(viewer, *id),
             Query::MediaFiles(owner, id, now) => {
                 QueryResponse::Value(uploads::served(rows, *owner, *id, *now).as_ref().map_or(Value::Off, Value::of))
@@ -261,14 +262,19 @@ fn shared_profiles(view: View<'_>, accounts: &[String]) -> QueryResponse {
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "every other timeline merges lists")]
 fn read_posts(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
+    let selection = query.selection();
+    if selection.all_tags.len().max(selection.no_tags.len()).max(selection.omitted.len()) > CONDITIONS_MAX {
+        let message = format!("a selection can have at most {CONDITIONS_MAX} conditions of each kind");
+        return Err(Refusal::new(ErrorCode::BadRequest, message));
+    }
     match &query.of {
         Timeline::Thread(post) => thread::read(viewer, post, query.limit),
-        Timeline::Context(at) => thread::context(viewer, *at, query.limit),
+        Timeline::Context(at) => thread::context(viewer, *at, query),
         Timeline::Versions(post) => history::read(viewer, post, query.limit),
         Timeline::At(hlc) => timelines::one(viewer, by_time::items_at(viewer.view, *hlc)),
         Timeline::One(post) => timelines::one(viewer, viewer.view.post(post)),
         Timeline::OwnBoost(post) => timelines::one(viewer, timelines::own_boost(viewer, post)),
-        Timeline::Search(text) => search::posts(viewer, text, query.before, query.limit),
+        Timeline::Search(text) => search::posts(viewer, text, query),
         _ => timelines::read(viewer, query),
     }
 }

@@ -133,7 +133,6 @@ fn replace<P: Payload>(
     if new.revisions.is_empty() {
         new.payload = None;
     }
-    P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
     erasure::index(rows, (user, id), old, Some(&new));
 
     let key = keys::request(user, id);
@@ -143,6 +142,7 @@ fn replace<P: Payload>(
         Some(_) => rows.put(Table::Requests, &key, &value),
         None => rows.put_new(Table::Requests, &key, &value),
     }
+    P::index_request(rows, (user, id), old.map(RequestRow::known).unwrap_or_default(), new.known());
 }
 
 /// Removes a request and its effect.

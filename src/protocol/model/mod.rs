@@ -24,4 +24,5 @@ pub mod remote;
 pub mod requests;
 pub mod tagged;
 pub mod text;
+pub(crate) mod time_range;
 pub mod users;

@@ -61,7 +61,12 @@ pub fn inviter() -> Read<Option<String>> {
 
 /// The names of the members of one of the caller's lists.
 pub fn list_members(list: u64) -> Read<Vec<String>> {
-    Read::tagged(Query::Personal(PersonalQuery::ListMembers(list)))
+    Read::tagged(Query::Personal(PersonalQuery::ListMembers(list, None)))
+}
+
+/// Those of them whose ids are in a range. Since cluster version 18.
+pub fn list_members_in(list: u64, range: TimeRange) -> Read<Vec<String>> {
+    Read::tagged(Query::Personal(PersonalQuery::ListMembers(list, Some(range))))
 }
 
 /// The ids of the caller's lists that have an account.

@@ -76,7 +76,7 @@ impl StandingQuery {
         query.get().filter(|query: &Query| {
             matches!(query, Query::Profile(None) | Query::Profiles(_) | Query::Related { .. })
                 || matches!(query, Query::Record(..) | Query::Records(..))
-                || matches!(query, Query::Personal(AccountOptions(_) | ListMembers(_)))
+                || matches!(query, Query::Personal(AccountOptions(_) | ListMembers(..)))
                 || matches!(query, Query::Posts(posts) if matches!(posts.of, By(_) | Marked(_)))
         })
     }

@@ -2,7 +2,7 @@
 
 use super::read::{Read, decoder};
 use crate::model::requests::query::{Query, TimeRange};
-use crate::model::users::personal::PersonalQuery;
+use crate::model::users::personal::{PersonalQuery, TagUse};
 use gaggle_base::time::Hlc;
 
 /// The hashtags of public posts that start with a text.
@@ -18,4 +18,9 @@ pub fn followed(range: TimeRange) -> Read<Vec<(Hlc, String)>> {
 /// The hashtags on an account's profile.
 pub fn featured(name: String) -> Read<Vec<String>> {
     Read::tagged(Query::Personal(PersonalQuery::FeaturedTags(name)))
+}
+
+/// The same with how often, and when last, the account has used each.
+pub fn featured_uses(name: String) -> Read<Vec<TagUse>> {
+    Read::tagged(Query::Personal(PersonalQuery::FeaturedTagUses(name)))
 }

@@ -7,19 +7,21 @@ use serde::Deserialize;
 use crate::common::paging::{Links, Page, PageParams, PageSize};
 use crate::common::users;
 use gaggle_base::convert::to_usize;
-use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_base::{capability, limits};
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::notification_filter::is_hidden;
 use gaggle_client::v2::personal::key;
-use gaggle_client::v2::{Client, Collection, InboxState, Notification, Operation, Value, first_of, reads};
-use gaggle_web::entities::notification::{KINDS, has_numeric_id, type_name};
+use gaggle_client::v2::{
+    Client, Collection, GroupDetail, InboxSelection, InboxState, Notification, NotificationKind, Operation, Value,
+    first_of, reads,
+};
+use gaggle_web::entities::notification::{
+    GROUPED_TYPES, group_key, has_numeric_id, kinds, notice_types, type_name, ungrouped_key,
+};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
 use gaggle_web::server::caller::Caller;
-
-/// After this many queries, a filtered page is returned incomplete, unless it is still empty.
-const QUERIES_MAX: usize = 10;
 
 /// The parameters that select notifications.
 #[derive(Default, Deserialize)]
@@ -38,11 +40,72 @@ impl Filter {
         (self.types.iter().all(String::is_empty) || has(&self.types)) && !has(&self.exclude_types)
     }
 
-    /// The name of the account that `account_id` selects.
-    async fn account(&self, caller: &Caller) -> ApiResult<Option<String>> {
-        match &self.account_id {
-            Some(id) => Ok(Some(users::find(caller, id).await?.name)),
-            None => Ok(None),
+    /// What the primary selects by.
+    async fn selection(&self, caller: &Caller) -> ApiResult<InboxSelection> {
+        let by = match &self.account_id {
+            Some(id) => Some(users::find(caller, id).await.map(|profile| (profile.user, profile.name))?),
+            None => None,
+        };
+        let wanted = Some(kinds(|name| self.wants(name))).filter(|wanted| *wanted != kinds(|_| true));
+        let omitted_notices = notice_types().filter(|name| !self.wants(name)).map(str::to_owned).collect();
+        Ok(InboxSelection { kinds: wanted, by, omitted_notices, ..InboxSelection::default() })
+    }
+
+    fn admits(&self, selection: &InboxSelection, one: &Notification) -> bool {
+        self.wants(type_name(one)) && selection.by.as_ref().is_none_or(|(_, name)| *name == one.by)
+    }
+}
+
+/// Which notifications form groups.
+#[derive(Clone, Default)]
+pub(crate) struct Grouping {
+    /// The types that do; `None` for all.
+    types: Option<Vec<String>>,
+}
+
+impl Grouping {
+    /// Each notification stands alone.
+    pub(crate) const NONE: Self = Self { types: Some(Vec::new()) };
+
+    /// The types in a request. Empty means all.
+    pub(crate) fn of(types: &[String]) -> Self {
+        Self { types: (!types.iter().all(String::is_empty)).then(|| types.to_vec()) }
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.types.as_ref().is_none_or(|types| types.iter().any(|one| one == name))
+    }
+
+    pub(crate) fn key_of(&self, one: &Notification) -> String {
+        if self.has(type_name(one)) { group_key(one) } else { ungrouped_key(one) }
+    }
+
+    /// What a selection needs to group in this way.
+    pub(crate) fn with(&self, detail: GroupDetail) -> Option<(Vec<NotificationKind>, GroupDetail)> {
+        let kinds = kinds(|name| GROUPED_TYPES.contains(&name) && self.has(name));
+        (!kinds.is_empty()).then_some((kinds, detail))
+    }
+
+    /// How many of these notifications fit on a page of `limit` groups, and how many groups those are.
+    fn fitting(&self, found: &[Notification], limit: u32) -> (usize, u32) {
+        let mut known = BTreeSet::new();
+        let mut groups = 0;
+        let fits = |one: &&Notification| {
+            groups += u32::from(self.types == Self::NONE.types || known.insert(self.key_of(one)));
+            groups <= limit
+        };
+        (found.iter().take_while(fits).count(), groups.min(limit))
+    }
+
+    /// Keeps the notifications of a page, which are given in any order, and puts the newest first.
+    fn keep_page(&self, found: &mut Vec<Notification>, page: &Page) {
+        let order = |at: Hlc| if page.is_upwards() { at.0 } else { u64::MAX - at.0 };
+        if !found.is_sorted_by_key(|one| order(one.timestamp.hlc)) {
+            found.sort_by_cached_key(|one| order(one.timestamp.hlc));
+        }
+        found.truncate(self.fitting(found, page.limit).0);
+        if page.is_upwards() {
+            found.reverse();
         }
     }
 }
@@ -65,91 +128,86 @@ impl Window {
     }
 }
 
-/// The requested page, newest first. The limit counts groups, as `group` defines them.
+/// The requested page, newest first. The limit counts groups.
 pub(crate) async fn page(
     caller: &Caller,
     params: &PageParams,
     filter: &Filter,
-    group: impl Fn(&Notification) -> String + Copy,
+    grouping: &Grouping,
 ) -> ApiResult<(Vec<Notification>, Links)> {
-    let of = filter.account(caller).await?;
-    let is_kind = |kind| filter.wants(kind);
-    if !KINDS.into_iter().any(is_kind) {
-        // Searching for an unsupported type would scan every notification.
-        return Ok((Vec::new(), Links::default()));
-    }
-    let is_wanted = |one: &Notification| is_kind(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by);
+    let selection = InboxSelection { grouped: grouping.with(GroupDetail::Counted), ..filter.selection(caller).await? };
+    let is_wanted = |one: &Notification| filter.admits(&selection, one);
     let page = params.page(PageSize::NOTIFICATIONS);
     let at = |one: &Notification| one.timestamp.hlc;
-    let (mut found, mut stopped_at) = collect(caller, &page, is_wanted, group).await?;
+    let mut found = collect(caller, &page, &selection, grouping, is_wanted).await?;
     if filter.include_filtered == Some(true) {
-        let is_in = |one: &Notification| page.contains(at(one)) && Some(at(one)) > stopped_at && is_wanted(one);
-        found.extend(filtered(caller).await?.into_iter().filter(is_in));
-        found.sort_by_key(|one| std::cmp::Reverse(at(one)));
-        let count = found.len();
-        let limit = to_usize(page.limit);
-        if page.is_upwards() {
-            found.drain(..count - fitting(found.iter().rev().map(group), limit));
-        }
-        found.truncate(fitting(found.iter().map(group), limit));
-        stopped_at = stopped_at.filter(|_| found.len() == count);
+        found.extend(filtered(caller).await?.into_iter().filter(|one| page.contains(at(one)) && is_wanted(one)));
+        grouping.keep_page(&mut found, &page);
     }
-    let links = Links::of_timestamps(found.first().map(at), stopped_at.or(found.last().map(at)));
+    let links = Links::of_timestamps(found.first().map(at), found.last().map(at));
     Ok((found, links))
 }
 
-/// The wanted notifications in a range, newest first. If few match, the scan stops early and also returns the timestamp
-/// before which the next page continues.
+/// The selected and wanted notifications of a page, newest first.
 pub(crate) async fn collect(
     caller: &Caller,
     page: &Page,
+    selection: &InboxSelection,
+    grouping: &Grouping,
     is_wanted: impl Fn(&Notification) -> bool,
-    group: impl Fn(&Notification) -> String,
-) -> ApiResult<(Vec<Notification>, Option<Hlc>)> {
-    // One more shows whether the last group is complete.
-    let mut size = limits::ANSWER_NOTIFICATIONS_MAX.min(page.limit + 1);
-    let mut top = if page.is_first() { caller.client.inbox_top(size).await? } else { None };
-    let Window { cleared, newest } = match &top {
-        Some((state, _)) => Window::of(state),
-        None => Window::open(&caller.client).await?,
+) -> ApiResult<Vec<Notification>> {
+    let client = &caller.client;
+    // A primary of 0.1.17 returns every kind, one by one and the newest first.
+    let is_selective = client.supports(capability::SELECTIONS).await?;
+    let mut selection = if is_selective { selection.clone() } else { InboxSelection::default() };
+    selection.from_oldest = is_selective && page.is_upwards();
+    let mut size = if is_selective { page.limit } else { u32::MAX }.min(limits::ANSWER_NOTIFICATIONS_MAX);
+
+    let mut top = if page.is_first() { Some(client.inbox_page(None, size, &selection).await?) } else { None };
+    top.take_if(|top| top.state.as_ref().is_none_or(|state| state.needs_checkpoint));
+    let Window { cleared, newest } = match top.as_ref().and_then(|top| top.state.as_ref()) {
+        Some(state) => Window::of(state),
+        None => Window::open(client).await?,
     };
-    let limit = to_usize(page.limit);
-    let page = &page.upto(newest);
-    let mut found = Vec::new();
-    let mut before = page.before();
+    let after = page.range().after.unwrap_or_default().max(cleared);
     // Most polls find nothing new.
-    if page.is_past(newest) {
-        return Ok((found, None));
+    if newest <= after {
+        return Ok(Vec::new());
     }
-    for queries in 0.. {
-        if queries > 1 {
+    let end = Hlc(newest.0.saturating_add(1)).min(page.before().unwrap_or(Hlc(u64::MAX)));
+    let is_inside = |at: Hlc| after < at && at < end;
+    let mut before = Some(end);
+    selection.after = is_selective.then_some(after);
+
+    let mut found = Vec::new();
+    for count in 0.. {
+        if count > 1 {
             caller.gateway.rate_limits.request(caller.principal)?;
         }
-        let batch = match top.take() {
-            Some((_, batch)) => batch,
-            None => caller.client.inbox_page(before.and_then(first_of), size).await?,
+        let mut batch = match top.take() {
+            Some(top) => top,
+            None => client.inbox_page(before, size, &selection).await?,
         };
-        let is_last = batch.len() < to_usize(std::mem::replace(&mut size, limits::ANSWER_NOTIFICATIONS_MAX));
-        before = batch.last().map(|last| last.timestamp.hlc);
-        let is_in = |one: &Notification| one.timestamp.hlc > cleared && page.contains(one.timestamp.hlc);
-        found.extend(batch.into_iter().filter(|one| is_in(one) && is_wanted(one)));
-        if page.is_upwards() {
-            // The cluster returns the newest first, but this page wants the oldest.
-            found.drain(..found.len() - fitting(found.iter().rev().map(&group), limit));
+        let last = batch.found.last().filter(|_| batch.found.len() >= to_usize(size));
+        let next = batch.next.or(last.map(|last| last.timestamp.hlc));
+        batch.found.retain(|one| is_inside(one.timestamp.hlc) && is_wanted(one));
+        if found.is_empty() {
+            found = batch.found
+        } else {
+            found.extend(batch.found)
         }
-        let fit = fitting(found.iter().map(&group), limit);
-        if fit < found.len() {
-            found.truncate(fit);
-            break;
+        let is_full =
+            || selection.from_oldest == page.is_upwards() && grouping.fitting(&found, page.limit).1 == page.limit;
+        let Some(next) = next.filter(|next| is_inside(*next) && !is_full()) else { break };
+        if selection.from_oldest {
+            selection.after = Some(next)
+        } else {
+            before = Some(next)
         }
-        if is_last || before.is_none_or(|before| before <= cleared || page.is_past(before)) {
-            break;
-        }
-        if !page.is_upwards() && queries >= QUERIES_MAX && !found.is_empty() {
-            return Ok((found, before));
-        }
+        size = (2 * size).min(limits::ANSWER_NOTIFICATIONS_MAX);
     }
-    Ok((found, None))
+    grouping.keep_page(&mut found, page);
+    Ok(found)
 }
 
 /// The newest notifications that the user's policy has filtered.
@@ -162,16 +220,6 @@ pub(crate) async fn dismiss(caller: &Caller, found: &[Notification]) -> ApiResul
     let keys = found.iter().map(|one| key(one.timestamp.hlc.0, 0));
     let ops = keys.map(|key| Operation::set(Collection::DismissedNotification, key, Value::On)).collect();
     Ok(caller.client.write_in_batches(ops).await?)
-}
-
-/// How many of the notifications with these group keys fit on a page of `limit` groups.
-fn fitting(groups: impl Iterator<Item = String>, limit: usize) -> usize {
-    let mut known = BTreeSet::new();
-    let fits = |group: &String| {
-        known.insert(group.clone());
-        known.len() <= limit
-    };
-    groups.take(QUERIES_MAX * to_usize(limits::ANSWER_NOTIFICATIONS_MAX)).take_while(fits).count()
 }
 
 /// The notification with this id, or with this numeric id.
@@ -187,27 +235,14 @@ pub(crate) async fn unread_count(
     caller: &Caller,
     params: &PageParams,
     filter: &Filter,
-    group: impl Fn(&Notification) -> String,
-) -> ApiResult<usize> {
-    let limit = to_usize(params.limit(PageSize::UNREAD));
-    let of = filter.account(caller).await?;
-    let Window { cleared, .. } = Window::open(&caller.client).await?;
-    let is_wanted = |one: &&Notification| {
-        one.timestamp.hlc > cleared && filter.wants(type_name(one)) && of.as_ref().is_none_or(|of| *of == one.by)
-    };
-    let mut groups = BTreeSet::new();
-    let mut before = None;
-    for _ in 0..QUERIES_MAX {
-        let batch = caller.client.notifications(ReadOnes::LeftOut, before).await?.0;
-        groups
-            .extend(batch.iter().filter(is_wanted).filter(|one| !one.post.as_ref().is_some_and(is_hidden)).map(&group));
-        if groups.len() >= limit || batch.len() < to_usize(limits::ANSWER_NOTIFICATIONS_MAX) {
-            break;
-        }
-        before = batch.last().map(|last| last.timestamp);
-        caller.gateway.rate_limits.request(caller.principal)?;
-    }
-    Ok(groups.len().min(limit))
+    grouping: &Grouping,
+) -> ApiResult<u32> {
+    let selection = InboxSelection { grouped: grouping.with(GroupDetail::First), ..filter.selection(caller).await? };
+    let is_wanted = |one: &Notification| filter.admits(&selection, one) && !one.post.as_ref().is_some_and(is_hidden);
+    let read = stored_timestamp(&caller.client, Collection::NotificationsRead).await?;
+    let page = Page::between(read, Hlc(u64::MAX), params.limit(PageSize::UNREAD));
+    let found = collect(caller, &page, &selection, grouping, is_wanted).await?;
+    Ok(grouping.fitting(&found, page.limit).1)
 }
 
 /// The timestamp in one of the user's settings, or zero if it is not set.

@@ -49,6 +49,11 @@ impl PageSize {
 }
 
 impl PageParams {
+    /// The parameters of the largest page that a route allows.
+    pub(crate) fn largest() -> Self {
+        Self { limit: Number(Some(u64::MAX)), ..Self::default() }
+    }
+
     /// The requested number of items, within the bounds of `size`.
     pub(crate) fn limit(&self, size: PageSize) -> u32 {
         self.limit.0.map_or(size.default, |limit| u32::try_from(limit).unwrap_or(u32::MAX)).clamp(1, size.max)
@@ -145,16 +150,6 @@ impl Page {
     /// The exclusive upper bound.
     pub(crate) fn before(&self) -> Option<Hlc> {
         self.max
-    }
-
-    /// The exclusive lower bound, if the page is read from its oldest end.
-    pub(crate) fn after(&self) -> Option<Hlc> {
-        self.min
-    }
-
-    /// The timestamp before which it needs no post.
-    pub(crate) fn floor(&self) -> Hlc {
-        self.since.map_or(Hlc::ZERO, |since| Hlc(since.0.saturating_add(1)))
     }
 
     /// Whether it asks for the newest items, without any bound.

@@ -10,7 +10,7 @@ use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, micros};
 use gaggle_client::PageOf;
-use gaggle_client::v2::{Client, PostRef, PostView, Timeline, Visibility};
+use gaggle_client::v2::{Client, PostRef, PostSelection, PostView, Timeline};
 use gaggle_web::entities::status;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -21,9 +21,6 @@ use gaggle_web::server::caller::Caller;
 const REPLICATING: Duration = Duration::from_secs(5);
 /// The first pause before a recent post is looked up again.
 pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(10);
-/// After this many queries, a page that has any posts is returned incomplete. An empty page is not, because apps would take
-/// it for the end of the list. Each query asks for twice as many posts as the one before.
-const QUERIES_MAX: u32 = 10;
 
 /// The post or boost with this id. A post that the caller may not read is a 404, exactly like a missing one.
 ///
@@ -57,22 +54,6 @@ pub(crate) async fn at(client: &Client, timestamp: Hlc) -> ApiResult<Option<Post
     lookup(client, &PostRef::Timestamp(timestamp)).await
 }
 
-/// Whether a post replies to another user. Continuing one's own thread does not count.
-pub(crate) fn is_reply(post: &PostView) -> bool {
-    post.details.has_unknown_parent()
-        || post.details.reply_to.as_ref().is_some_and(|to| to.author != post.post_id().author)
-}
-
-/// Whether a post is unlisted, and so stays out of public lists.
-pub(crate) fn is_unlisted(post: &PostView) -> bool {
-    post.visibility() == Visibility::Unlisted
-}
-
-/// Whether a list with this `only_media` parameter includes a post. A boost has no attachments of its own.
-pub(crate) fn passes_media_filter(only_media: Option<bool>, post: &PostView) -> bool {
-    only_media != Some(true) || (!post.attachments().is_empty() && post.details.boosted_by.is_none())
-}
-
 /// Responds with one status.
 pub(crate) async fn status_response(caller: &Caller, post: &PostView) -> ApiResult {
     let accounts = caller.accounts(status::names([post])).await?;
@@ -86,126 +67,58 @@ pub(crate) async fn statuses_response(caller: &Caller, posts: &[PostView]) -> Ap
     json_sized(&Vec::from_iter(statuses.iter().map(|status| &**status)), bytes)
 }
 
-/// Responds with one page of these lists merged, keeping the posts that the request's filter accepts.
+/// Responds with one page of the selected posts of these lists merged.
 pub(crate) async fn timeline_response(
     caller: &Caller,
     uri: &Uri,
     params: &PageParams,
     lists: &[Timeline],
-    is_wanted: impl Fn(&PostView) -> bool,
+    selection: &PostSelection,
 ) -> ApiResult {
-    let found = scan(caller, &params.dated_page(&caller.client, PageSize::POSTS).await?, lists, is_wanted).await?;
-    Ok(with_links(statuses_response(caller, &found.posts).await?, caller, uri, found.links()))
+    let found = page(caller, &params.dated_page(&caller.client, PageSize::POSTS).await?, lists, selection).await?;
+    Ok(with_links(statuses_response(caller, &found).await?, caller, uri, links(&found)))
 }
 
-/// One page of posts.
-pub(crate) struct Scan {
-    /// The wanted posts, newest first.
-    pub(crate) posts: Vec<PostView>,
-    /// The newest and the oldest timestamp examined, from which the neighbouring pages continue.
-    ends: Option<(Hlc, Hlc)>,
+/// The links of a page of posts, which has the newest first.
+pub(crate) fn links(posts: &[PostView]) -> Links {
+    let at = |post: &PostView| post.timestamp.hlc;
+    Links::of_timestamps(posts.first().map(at), posts.last().map(at))
 }
 
-impl Scan {
-    pub(crate) fn links(&self) -> Links {
-        let (newest, oldest) = self.ends.unzip();
-        Links::of_timestamps(newest, oldest)
-    }
-}
-
-/// Reads one page of these lists merged, keeping the wanted posts.
-pub(crate) async fn scan(
+/// Reads one page of the selected posts of these lists merged, the newest first.
+pub(crate) async fn page(
     caller: &Caller,
     page: &Page,
     lists: &[Timeline],
-    is_wanted: impl Fn(&PostView) -> bool,
-) -> ApiResult<Scan> {
-    let found = scan_once(caller, page, lists, &is_wanted).await?;
-    match page.wait_for_late_items(&caller.client, found.ends.map(|(newest, _)| newest)).await {
-        Some(page) => scan_once(caller, &page, lists, &is_wanted).await,
+    selection: &PostSelection,
+) -> ApiResult<Vec<PostView>> {
+    let found = merged(caller, page, lists, selection).await?;
+    match page.wait_for_late_items(&caller.client, found.first().map(|post| post.timestamp.hlc)).await {
+        Some(page) => merged(caller, &page, lists, selection).await,
         None => Ok(found),
     }
 }
 
-async fn scan_once(
+async fn merged(
     caller: &Caller,
     page: &Page,
     lists: &[Timeline],
-    is_wanted: &impl Fn(&PostView) -> bool,
-) -> ApiResult<Scan> {
-    let limit = to_usize(page.limit);
-    let mut found = Vec::new();
-    let mut ends = None;
-    let is_marked_list = matches!(lists, [Timeline::Marked(_)]);
-    let mut part = page.after().map_or(PageOf::Newest { before: page.before() }, PageOf::After);
-    for count in 0.. {
-        if count > 0 {
-            // Each further query counts as a request, because a selective filter makes a page expensive.
-            lists.iter().try_for_each(|_| caller.gateway.rate_limits.request(caller.principal))?;
-        }
-        let mut posts =
-            next_batch(caller, page, lists, part, page.limit.saturating_mul(1 << count.min(QUERIES_MAX))).await?;
-        let Some(last) = posts.last().map(|post| post.timestamp.hlc) else { break };
-        part = if page.is_upwards() { PageOf::After(last) } else { PageOf::Newest { before: Some(last) } };
-        // A batch of long posts may have ended at the size of a response, and apps take a short page for the last one.
-        let bytes: usize = posts.iter().map(PostView::content_bytes).sum();
-        let mut is_whole = lists.len() == 1 && bytes < gaggle_base::limits::ANSWER_BYTES_MAX / 2;
-        let mut missing = limit - found.len();
-        posts.retain(|post| {
-            let timestamp = post.timestamp.hlc;
-            if missing == 0 || !page.contains(timestamp) {
-                return false;
-            }
-            ends = Some(
-                ends.map_or((timestamp, timestamp), |(newest, oldest)| (timestamp.max(newest), timestamp.min(oldest))),
-            );
-            // A post that two hosts accepted may be listed below its own id.
-            let is_kept = is_wanted(post)
-                && (post.details.boosted_by.is_some() || Some(post.details.created) != page.before() || is_marked_list);
-            is_whole &= is_kept;
-            missing -= usize::from(is_kept);
-            is_kept
-        });
-        append(&mut found, posts);
-        let is_enough = found.len() == limit || count + 1 >= QUERIES_MAX && !found.is_empty();
-        if is_whole || is_enough || !page.contains(last) {
-            break;
-        }
-    }
-    found.sort_by_cached_key(|post| Reverse(post.timestamp.hlc));
-    Ok(Scan { posts: found, ends })
-}
-
-/// Posts are large, and most pages are one batch, which this does not copy.
-fn append(posts: &mut Vec<PostView>, batch: Vec<PostView>) {
-    if posts.is_empty() { *posts = batch } else { posts.extend(batch) }
-}
-
-/// The next posts of these lists merged, in the order in which the page is read.
-async fn next_batch(
-    caller: &Caller,
-    page: &Page,
-    lists: &[Timeline],
-    part: PageOf,
-    count: u32,
+    selection: &PostSelection,
 ) -> ApiResult<Vec<PostView>> {
-    let position = |post: &PostView| {
-        let timestamp = post.timestamp.hlc.0;
-        if page.is_upwards() { timestamp } else { u64::MAX - timestamp }
-    };
-    let mut posts = Vec::new();
-    let mut end = u64::MAX;
-    // The link to newer posts has the cursor of the newest, which a further query of a poll may find.
-    let floor = (page.before().is_some() || part == PageOf::Newest { before: None }).then(|| page.floor());
-    for list in lists {
-        let batch = caller.client.page_above(floor, list.clone(), part, count).await?;
-        // Beyond the end of this batch, the merge would miss posts of this list.
-        end = batch.iter().map(position).max().map_or(end, |last| end.min(last));
-        append(&mut posts, batch);
+    let read = |list: &Timeline| caller.client.select(list.clone(), selection, page.range());
+    if let [list] = lists {
+        return Ok(read(list).await?);
     }
-    posts.retain(|post| position(post) <= end);
+    let mut posts = Vec::new();
+    for list in lists {
+        posts.extend(read(list).await?);
+    }
     // A post is large, and this moves each one only once.
-    posts.sort_by_cached_key(position);
+    posts.sort_by_cached_key(|post| Reverse(post.timestamp.hlc));
     posts.dedup_by_key(|post| post.timestamp.hlc);
+    if page.is_upwards() {
+        posts.drain(..posts.len().saturating_sub(to_usize(page.limit)));
+    }
+    posts.truncate(to_usize(page.limit));
     Ok(posts)
 }

@@ -11,8 +11,9 @@ use serde_json::{Value as Json, json};
 use crate::common::paging::{PageParams, PageSize, with_links};
 use crate::common::users::{self, accounts_response, related};
 use gaggle_base::id::Hashtag;
-use gaggle_base::limits;
+use gaggle_base::{capability, limits};
 use gaggle_client::PageOf;
+use gaggle_client::v2::personal::TagUse;
 use gaggle_client::v2::{Collection, PostView, RecordKey, Related, Timeline, Value, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::entities::dates::day;
@@ -58,15 +59,29 @@ async fn recent_posts(caller: &Caller, name: &str) -> ApiResult<Vec<PostView>> {
 }
 
 /// The `FeaturedTag` entity. Its id is its name.
-fn entity(caller: &Caller, owner: &str, name: &str, posts: &[PostView]) -> Json {
-    let tagged: Vec<&PostView> = posts.iter().filter(|post| tag::has(post, name)).collect();
+fn entity(caller: &Caller, owner: &str, TagUse { name, posts, last }: &TagUse) -> Json {
     json!({
         "id": name,
         "name": name,
         "url": format!("{}/@{}/tagged/{name}", caller.base, handle(owner)),
-        "statuses_count": tagged.len().to_string(),
-        "last_status_at": tagged.last().map(|post| day(post.created_at())),
+        "statuses_count": posts.to_string(),
+        "last_status_at": last.map(day),
     })
+}
+
+/// How an account has used the hashtags that it features.
+async fn uses(caller: &Caller, owner: &str) -> ApiResult<Vec<TagUse>> {
+    if caller.client.supports(capability::SELECTIONS).await? {
+        return Ok(caller.client.read(reads::tags::featured_uses(owner.to_owned())).await?);
+    }
+    let names = tag_names(caller, owner).await?;
+    let posts = if names.is_empty() { Vec::new() } else { recent_posts(caller, owner).await? };
+    let among_recent = |name: String| {
+        let tagged = posts.iter().filter(|post| tag::has(post, &name));
+        let (posts, last) = tagged.fold((0, None), |(count, _), post| (count + 1, Some(post.created_at())));
+        TagUse { name, posts, last }
+    };
+    Ok(names.into_iter().map(among_recent).collect())
 }
 
 async fn tags_response(caller: &Caller, owner: &str) -> ApiResult {
@@ -75,12 +90,7 @@ async fn tags_response(caller: &Caller, owner: &str) -> ApiResult {
 
 /// The entities of the hashtags that an account features.
 pub(crate) async fn tags(caller: &Caller, owner: &str) -> ApiResult<Vec<Json>> {
-    let names = tag_names(caller, owner).await?;
-    if names.is_empty() {
-        return Ok(Vec::new());
-    }
-    let posts = recent_posts(caller, owner).await?;
-    Ok(names.iter().map(|name| entity(caller, owner, name, &posts)).collect())
+    Ok(uses(caller, owner).await?.iter().map(|one| entity(caller, owner, one)).collect())
 }
 
 async fn own_tags(User(caller): User) -> ApiResult {
@@ -99,7 +109,8 @@ struct Name {
 async fn add_tag(User(caller): User, Params(Name { name }): Params<Name>) -> ApiResult {
     let name = set_tag(&caller, &name, Value::On).await?;
     let me = &caller.me()?.name;
-    json(&entity(&caller, me, &name, &recent_posts(&caller, me).await?))
+    let added = uses(&caller, me).await?.into_iter().find(|one| one.name == name);
+    json(&entity(&caller, me, &added.ok_or_else(ApiError::not_found)?))
 }
 
 async fn remove_tag(User(caller): User, Path(id): Path<String>) -> ApiResult {

@@ -10,11 +10,11 @@ use axum::http::Uri;
 use serde::Deserialize;
 
 use crate::common::paging::{Links, PageParams, PageSize, with_links};
-use crate::common::posts::{scan, statuses_response};
+use crate::common::posts::{self, statuses_response};
 use gaggle_base::id::VersionVector;
 use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::{convert, limits};
-use gaggle_client::v2::Timeline;
+use gaggle_client::v2::{PostSelection, Timeline};
 use gaggle_web::error::ApiResult;
 use gaggle_web::ids;
 use gaggle_web::params::Params;
@@ -45,12 +45,12 @@ async fn home(User(caller): User, uri: Uri, Params((params, arrived)): Params<(P
         return arrived_since(&caller, &uri, newest, cursor, params.limit(PageSize::POSTS)).await;
     }
     let page = params.dated_page(&caller.client, PageSize::POSTS).await?;
-    let found = scan(&caller, &page, &[Timeline::HomeWithHistory], |_| true).await?;
-    let mut links = found.links();
-    if let Some(newest) = found.posts.first().filter(|_| page.before().is_none() && !page.is_upwards()) {
+    let found = posts::page(&caller, &page, &[Timeline::HomeWithHistory], &PostSelection::ALL).await?;
+    let mut links = posts::links(&found);
+    if let Some(newest) = found.first().filter(|_| page.before().is_none() && !page.is_upwards()) {
         links.arrived = Some(position(newest.timestamp.hlc, &newest.cursor));
     }
-    Ok(with_links(statuses_response(&caller, &found.posts).await?, &caller, &uri, links))
+    Ok(with_links(statuses_response(&caller, &found).await?, &caller, &uri, links))
 }
 
 /// The posts that have arrived after a cursor. Those of an import are omitted, unless they are as recent as a late post.

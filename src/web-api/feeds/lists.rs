@@ -12,9 +12,9 @@ use crate::common::posts::timeline_response;
 use crate::common::users::{self, accounts_response, user_ref};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
-use gaggle_base::limits;
+use gaggle_base::{capability, limits};
 use gaggle_client::v2::personal::{ListSettings, RepliesPolicy, key};
-use gaggle_client::v2::{Collection, Profile, Timeline, Value, reads};
+use gaggle_client::v2::{Collection, PostSelection, Profile, TimeRange, Timeline, Value, Visibility, reads};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::{Params, Verbatim};
@@ -103,13 +103,27 @@ async fn members(
     uri: Uri,
     Params((page, Limit { limit })): Params<(PageParams, Limit)>,
 ) -> ApiResult {
-    let mut found = caller.client.list_members(find(&caller, &id).await?.0).await?;
+    let (list, _) = find(&caller, &id).await?;
+    let is_all = limit.as_deref() == Some("0");
+    let after = page.min_id.0.or(page.since_id.0);
+    let first_user = |id: u64| ids::first_user(&id.to_string());
+    let range = TimeRange {
+        before_account: page.max_id.0.and_then(first_user),
+        after_account: after.and_then(first_user).map(ids::last_user),
+        from_oldest: page.min_id.0.is_some(),
+        // One more shows whether there is a next page.
+        limit: page.limit(PageSize::ACCOUNTS) + 1,
+        ..TimeRange::ALL
+    };
+    let is_paged = !is_all && caller.client.supports(capability::SELECTIONS).await?;
+    let names =
+        if is_paged { reads::accounts::list_members_in(list, range) } else { reads::accounts::list_members(list) };
+    let mut found = caller.client.profiles_of(&caller.client.read(names).await?).await?;
     let number = |profile: &Profile| ids::short(profile.user).parse::<u64>().ok();
     found.sort_by_key(|profile| Reverse(profile.user));
-    if limit.as_deref() == Some("0") {
+    if is_all {
         return accounts_response(&caller, &found).await;
     }
-    let after = page.min_id.0.or(page.since_id.0);
     let limit = to_usize(page.limit(PageSize::ACCOUNTS));
     found.retain(|one| number(one) > after && page.max_id.0.is_none_or(|max| number(one) < Some(max)));
     let has_more = found.len() > limit;
@@ -165,5 +179,7 @@ async fn with_account(User(caller): User, Path(id): Path<String>) -> ApiResult {
 async fn timeline(User(caller): User, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
     let (list, _) = find(&caller, &id).await?;
     // The scope of this route alone does not give access to followers-only posts.
-    timeline_response(&caller, &uri, &page, &[Timeline::List(list)], |post| caller.check_read_scope(post).is_ok()).await
+    let narrowest = caller.check_scope("read:statuses").is_err().then_some(Visibility::Unlisted);
+    let selection = PostSelection { narrowest, ..PostSelection::ALL };
+    timeline_response(&caller, &uri, &page, &[Timeline::List(list)], &selection).await
 }

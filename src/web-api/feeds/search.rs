@@ -5,23 +5,23 @@ use serde_json::{Value, json};
 
 use crate::common::paging::{PageParams, PageSize};
 use crate::common::posts;
-use crate::common::users::{account_name, accounts_response, local_name, refreshed};
+use crate::common::users::{self, account_name, accounts_response, local_name, refreshed};
 use gaggle_base::convert::folded_handle;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::Hashtag;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::Object;
-use gaggle_client::v2::{DirectoryOrder, FollowState, PostView, Profile, Timeline, reads};
+use gaggle_client::v2::{DirectoryOrder, FollowState, PostSelection, PostView, Profile, Timeline, reads};
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::status::{names, statuses};
-use gaggle_web::entities::tag::{self, tag};
+use gaggle_web::entities::tag::tag;
 use gaggle_web::error::ApiResult;
+use gaggle_web::federation;
 use gaggle_web::federation::site::{Site, unless_permanent};
 use gaggle_web::params::{Number, Params};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Public, Scope};
 use gaggle_web::server::caller::Caller;
-use gaggle_web::{federation, ids};
 
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -250,28 +250,30 @@ async fn find_posts(
         return Ok(Vec::new());
     }
     let page = page.page(PageSize::POSTS);
-    let author = query.account_id.as_deref();
+    let author = match &query.account_id {
+        Some(id) => match users::find(caller, id).await {
+            Err(error) if error.is_not_found() => return Ok(Vec::new()),
+            found => Some(found?.user),
+        },
+        None => None,
+    };
     let text = &with_local_authors(caller, query.q.trim());
     let mut lists = vec![Timeline::searched(text)];
     let hashtag = matches!(lists[..], [Timeline::Hashtag(_)]).then(|| Hashtag::fold(text));
     // A hashtag's timeline has only public posts. The text search adds the others that the user wrote, received or marked.
     lists.extend((hashtag.is_some() && caller.me().is_ok()).then(|| Timeline::Search(text.to_owned())));
-    let is_wanted = |post: &PostView| {
-        author.is_none_or(|id| ids::of_user(post.details.user) == id)
-            && (!posts::is_unlisted(post) || caller.me().is_ok_and(|me| is_involved(me, post)))
-            && hashtag.as_ref().is_none_or(|hashtag| tag::has(post, hashtag))
-    };
+    let selection = PostSelection { author, all_tags: Vec::from_iter(hashtag), ..PostSelection::ALL };
     let count = window.skip + window.limit;
     if !page.is_upwards() {
         let page = page.downwards(None, u32::try_from(count).unwrap_or(u32::MAX));
-        let found = posts::scan(caller, &page, &lists, is_wanted).await?;
-        return Ok(found.posts.into_iter().skip(window.skip).take(window.limit).collect());
+        let found = posts::page(caller, &page, &lists, &selection).await?;
+        return Ok(found.into_iter().skip(window.skip).take(window.limit).collect());
     }
     // A search returns the newest posts first, so read down to `min_id` and keep the oldest.
     let mut found: Vec<PostView> = Vec::new();
     loop {
         let rest = page.downwards(found.last().map(|post| post.timestamp.hlc), limits::ANSWER_POSTS_MAX);
-        let older = posts::scan(caller, &rest, &lists, is_wanted).await?.posts;
+        let older = posts::page(caller, &rest, &lists, &selection).await?;
         if older.is_empty() {
             found.truncate(found.len().saturating_sub(window.skip));
             return Ok(found);
@@ -290,13 +292,6 @@ fn with_local_authors(caller: &Caller, text: &str) -> String {
         local_name(caller, acct).filter(|_| is_author).map(|name| format!("{operator}:@{name}"))
     };
     Vec::from_iter(text.split(' ').map(|word| shortened(word).unwrap_or_else(|| word.to_owned()))).join(" ")
-}
-
-/// Whether the user wrote a post, marked it or is mentioned in it.
-fn is_involved(me: &Profile, post: &PostView) -> bool {
-    post.details.user == me.user
-        || !post.details.marks.is_empty()
-        || post.mentions().any(|name| name.eq_ignore_ascii_case(&me.name))
 }
 
 async fn find_tags(caller: &Caller, text: &str, window: Window) -> ApiResult<Vec<Value>> {

@@ -7,18 +7,16 @@ use axum::http::Uri;
 use serde::Deserialize;
 
 use crate::common::paging::PageParams;
-use crate::common::posts::{is_reply, is_unlisted, passes_media_filter, timeline_response};
+use crate::common::posts::timeline_response;
 use gaggle_base::id::Hashtag;
-use gaggle_client::v2::{Collection, PostView, Timeline};
-use gaggle_web::entities::tag;
+use gaggle_client::v2::{Collection, Omitted, PostOrigin, PostSelection, Timeline};
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::federation::site::Site;
 use gaggle_web::params::Params;
 use gaggle_web::response::empty_list;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
 
-/// The most hashtags in each of `any`, `all` and `none`. Each is compared with every hashtag of every post.
+/// The most hashtags in each of `any`, `all` and `none`.
 const MORE_TAGS_MAX: usize = 4;
 
 pub(crate) fn routes() -> ApiRoutes {
@@ -34,7 +32,7 @@ pub(crate) fn routes() -> ApiRoutes {
 
 /// One of the user's own lists.
 async fn personal(User(caller): User, uri: Uri, Params(page): Params<PageParams>, list: Timeline) -> ApiResult {
-    timeline_response(&caller, &uri, &page, &[list], |_| true).await
+    timeline_response(&caller, &uri, &page, &[list], &PostSelection::ALL).await
 }
 
 #[derive(Deserialize)]
@@ -45,34 +43,28 @@ struct PublicFilter {
 }
 
 impl PublicFilter {
-    /// The public posts that it selects.
-    fn timeline(&self) -> Timeline {
-        match (self.local, self.remote) {
-            (Some(true), _) => Timeline::Local,
-            (_, Some(true)) => Timeline::Remote,
-            (_, _) => Timeline::Public,
-        }
-    }
-
-    fn admits(&self, post: &PostView) -> bool {
-        let other = if post.details.remote().is_some() { Timeline::Local } else { Timeline::Remote };
-        self.timeline() != other && passes_media_filter(self.only_media, post)
+    fn selection(&self) -> PostSelection {
+        let origin = match (self.local, self.remote) {
+            (Some(true), _) => Some(PostOrigin::Local),
+            (_, Some(true)) => Some(PostOrigin::Remote),
+            (_, _) => None,
+        };
+        let omitted = (self.only_media == Some(true)).then_some(Omitted::WithoutMedia);
+        PostSelection { origin, ..PostSelection::ALL }.without(omitted)
     }
 }
 
 async fn public(caller: Caller, uri: Uri, Params((page, filter)): Params<(PageParams, PublicFilter)>) -> ApiResult {
     caller.check_timelines().await?;
-    // A cluster that does not federate has few remote posts or none.
-    let timeline = match (filter.timeline(), Site::of(&caller.gateway)) {
-        (timeline, Some(_)) => timeline,
-        (Timeline::Remote, None) => return Ok(empty_list()),
-        (_, None) => Timeline::Public,
-    };
     // Replies are omitted, because few readers would have their context.
-    timeline_response(&caller, &uri, &page, &[timeline], |post| {
-        !is_reply(post) && !is_unlisted(post) && filter.admits(post)
-    })
-    .await
+    let selection = filter.selection().without([Omitted::Replies]);
+    let timeline = match selection.origin {
+        Some(PostOrigin::Remote) if caller.gateway.federation.is_none() => return Ok(empty_list()),
+        Some(PostOrigin::Remote) => Timeline::Remote,
+        Some(_) => Timeline::Local,
+        None => Timeline::Public,
+    };
+    timeline_response(&caller, &uri, &page, &[timeline], &selection).await
 }
 
 #[derive(Default, Deserialize)]
@@ -90,7 +82,8 @@ async fn hashtag(
     Params((page, filter, public)): Params<(PageParams, TagFilter, PublicFilter)>,
 ) -> ApiResult {
     caller.check_timelines().await?;
-    if public.timeline() == Timeline::Remote && caller.gateway.federation.is_none() {
+    let selection = PostSelection { all_tags: filter.all.clone(), no_tags: filter.none.clone(), ..public.selection() };
+    if selection.origin == Some(PostOrigin::Remote) && caller.gateway.federation.is_none() {
         return Ok(empty_list());
     }
     if filter.any.len().max(filter.all.len()).max(filter.none.len()) > MORE_TAGS_MAX {
@@ -98,17 +91,7 @@ async fn hashtag(
             "any, all and none can each have at most {MORE_TAGS_MAX} hashtags"
         )));
     }
-    let fold = |names: &[String]| names.iter().map(|name| Hashtag::fold(name)).collect::<BTreeSet<_>>();
-    let mut any = fold(&filter.any);
-    let all = fold(&filter.all);
-    let none = fold(&filter.none);
-    any.insert(Hashtag::fold(&name));
-    let lists: Vec<Timeline> = any.into_iter().map(Timeline::Hashtag).collect();
-    timeline_response(&caller, &uri, &page, &lists, |post| {
-        !is_unlisted(post)
-            && public.admits(post)
-            && all.iter().all(|name| tag::has(post, name))
-            && !none.iter().any(|name| tag::has(post, name))
-    })
-    .await
+    let any = BTreeSet::from_iter(filter.any.iter().chain([&name]).map(|name| Hashtag::fold(name)));
+    let lists = Vec::from_iter(any.into_iter().map(Timeline::Hashtag));
+    timeline_response(&caller, &uri, &page, &lists, &selection).await
 }

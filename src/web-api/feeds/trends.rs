@@ -5,9 +5,9 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::common::paging::{PageParams, PageSize};
-use crate::common::posts::{is_unlisted, statuses_response, timeline_response};
+use crate::common::posts::{statuses_response, timeline_response};
 use gaggle_base::time::{DAY, Wall, micros};
-use gaggle_client::v2::{Activity, LinkPreview, PostView, Timeline, Trend, reads};
+use gaggle_client::v2::{Activity, LinkPreview, PostSelection, Timeline, Trend, reads};
 use gaggle_web::entities::{dates, preview, tag};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -108,8 +108,8 @@ async fn link_timeline(caller: Caller, uri: Uri, Params((link, mut page)): Param
             .ok();
     page.since_id.0 = page.since_id.0.max(oldest);
     page.min_id.0 = page.min_id.0.and(page.min_id.0.max(oldest));
-    let is_wanted = |post: &PostView| !is_unlisted(post) && post.written().first_link() == Some(link.url.as_str());
-    timeline_response(&caller, &uri, &page, &[Timeline::Public], is_wanted).await
+    let selection = PostSelection { link: Some(link.url), ..PostSelection::ALL };
+    timeline_response(&caller, &uri, &page, &[Timeline::Public], &selection).await
 }
 
 /// Logins are not recorded, so `logins` counts the accounts that posted.

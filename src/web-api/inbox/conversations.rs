@@ -8,9 +8,10 @@ use crate::common::inbox::Window;
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use crate::common::posts::timeline_response;
 use crate::common::writes::toggle;
+use gaggle_base::capability;
 use gaggle_base::convert::to_usize;
 use gaggle_base::time::Hlc;
-use gaggle_client::v2::{Conversation, Operation, Timeline};
+use gaggle_client::v2::{Conversation, Operation, PostSelection, Timeline};
 use gaggle_web::entities::conversation::conversation;
 use gaggle_web::entities::status::names;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -50,12 +51,19 @@ async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) 
 async fn read_page(caller: &Caller, page: &Page) -> ApiResult<Vec<Conversation>> {
     let mut found = Vec::new();
     let mut before = page.before();
+    if let Some(after) = page.range().after.filter(|_| page.is_upwards())
+        && caller.client.supports(capability::SELECTIONS).await?
+    {
+        found = caller.client.conversations_after(after, before, page.limit).await?;
+        found.retain(|one| page.contains(one.position()));
+        return Ok(found);
+    }
     loop {
         let batch = caller.client.conversations(before, page.limit).await?;
         let is_last = batch.len() < to_usize(page.limit);
         before = batch.last().map(Conversation::position);
         found.extend(batch.into_iter().filter(|one| page.contains(one.position())));
-        // The cluster returns the newest first. A page that is read upwards keeps going, and keeps the oldest.
+        // These are the newest. During an upgrade, a page that is read upwards keeps going, and keeps the oldest.
         found.drain(..found.len().saturating_sub(to_usize(page.limit)));
         if is_last || !page.is_upwards() || before.is_none_or(|before| page.is_past(before)) {
             return Ok(found);
@@ -77,7 +85,7 @@ async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
 /// One page of a conversation's messages, also after it was removed from the list. Anyone else's has none.
 async fn messages(User(caller): User, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
     let list = Timeline::Conversation(id.parse().map_err(|_| ApiError::not_found())?);
-    timeline_response(&caller, &uri, &page, &[list], |_| true).await
+    timeline_response(&caller, &uri, &page, &[list], &PostSelection::ALL).await
 }
 
 async fn unread_count(User(caller): User) -> ApiResult {

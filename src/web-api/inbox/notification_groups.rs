@@ -8,14 +8,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::common::inbox::{self, Filter};
+use crate::common::inbox::{self, Filter, Grouping};
 use crate::common::paging::{Links, Page, PageParams, PageSize, with_links};
 use gaggle_base::convert::to_usize;
-use gaggle_client::v2::Notification;
+use gaggle_client::v2::{GROUP_SAMPLE, GroupDetail, InboxSelection, Notification};
 use gaggle_web::entities::account::{Accounts, named};
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::entities::notification::{
-    group_bounds, group_key, has_numeric_id, names, numeric_id, shares_numeric_id_after, type_name, ungrouped_key,
+    group_bounds, group_key, has_numeric_id, kinds, names, numeric_id, shares_numeric_id_after, type_name,
+    ungrouped_key,
 };
 use gaggle_web::entities::site_notice::{details, sign_ups, with_applicants};
 use gaggle_web::entities::status::{Status, original};
@@ -25,9 +26,6 @@ use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
-
-/// The most accounts listed with a group.
-const SAMPLE: usize = 8;
 
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -40,7 +38,7 @@ pub(crate) fn routes() -> ApiRoutes {
 }
 
 #[derive(Deserialize)]
-struct Grouping {
+struct GroupParams {
     /// The types to group. Empty means all.
     #[serde(default)]
     grouped_types: Vec<String>,
@@ -57,21 +55,13 @@ enum Expansion {
     PartialAvatars,
 }
 
-impl Grouping {
-    fn key_of(&self, one: &Notification) -> String {
-        let kinds = &self.grouped_types;
-        let is_grouped = kinds.iter().all(String::is_empty) || kinds.iter().any(|kind| kind == type_name(one));
-        if is_grouped { group_key(one) } else { ungrouped_key(one) }
-    }
-}
-
-async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
-    let (page, filter, grouping) = params;
-    let key_of = |one: &Notification| grouping.key_of(one);
-    let (found, links) = read_page(&caller, page, &filter, key_of).await?;
-    let groups = groups(&found, key_of);
+async fn list(User(caller): User, uri: Uri, Params(params): Params<(PageParams, Filter, GroupParams)>) -> ApiResult {
+    let (page, filter, GroupParams { grouped_types, expand_accounts }) = params;
+    let grouping = Grouping::of(&grouped_types);
+    let (found, links) = read_page(&caller, page, &filter, &grouping).await?;
+    let groups = groups(&found, |one| grouping.key_of(one));
     let known = sampled_accounts(&caller, &groups).await?;
-    let results = Results::new(&groups, &known, &caller.base, grouping.expand_accounts.unwrap_or(Expansion::Full));
+    let results = Results::new(&groups, &known, &caller.base, expand_accounts.unwrap_or(Expansion::Full));
     Ok(with_links(json(&results)?, &caller, &uri, links))
 }
 
@@ -83,21 +73,22 @@ async fn read_page(
     caller: &Caller,
     mut params: PageParams,
     filter: &Filter,
-    key_of: impl Fn(&Notification) -> String + Copy,
+    grouping: &Grouping,
 ) -> ApiResult<(Vec<Notification>, Links)> {
+    let key_of = |one: &Notification| grouping.key_of(one);
     let number = params.max_id.0;
     let page = params.page(PageSize::NOTIFICATIONS);
     let mut delivered = BTreeSet::new();
     let is_delivered = |one: &Notification| number.is_some_and(|number| has_numeric_id(one, number));
     loop {
-        let (mut found, mut links) = inbox::page(caller, &params, filter, key_of).await?;
+        let (mut found, mut links) = inbox::page(caller, &params, filter, grouping).await?;
         if let Some(last) = found.last().filter(|_| !page.is_upwards())
             && let Some(after) = shares_numeric_id_after(last)
         {
-            let mut commit = PageParams::default();
+            let mut commit = PageParams::largest();
             commit.since_id.0 = Some(after.0);
             commit.max_id.0 = Some(last.timestamp.hlc.0);
-            let (mut rest, _) = inbox::page(caller, &commit, filter, |_| String::new()).await?;
+            let (mut rest, _) = inbox::page(caller, &commit, filter, grouping).await?;
             rest.retain(|one| page.contains(one.timestamp.hlc));
             links.oldest = rest.last().map(|one| ids::of_timestamp(one.timestamp.hlc)).or(links.oldest);
             found.extend(rest);
@@ -113,35 +104,36 @@ async fn read_page(
     }
 }
 
-/// The notifications in a group, newest first.
-async fn find(caller: &Caller, key: &str) -> ApiResult<Vec<Notification>> {
+/// The notifications in a group, newest first. The limit counts them one by one, unless they are grouped.
+async fn find(caller: &Caller, key: &str, grouping: &Grouping, limit: u32) -> ApiResult<Vec<Notification>> {
     let (since, max) = group_bounds(key).ok_or_else(ApiError::not_found)?;
-    let page = Page::between(since, max, PageSize::NOTIFICATIONS.max);
     let is_ungrouped = key.starts_with("ungrouped-");
-    let (found, _) = inbox::collect(caller, &page, |one| is_ungrouped || group_key(one) == key, group_key).await?;
+    let kinds = (!is_ungrouped).then(|| kinds(|name| key.split('-').next() == Some(name)));
+    let selection = InboxSelection { kinds, grouped: grouping.with(GroupDetail::Counted), ..InboxSelection::default() };
+    let is_member = |one: &Notification| is_ungrouped || group_key(one) == key;
+    let found = inbox::collect(caller, &Page::between(since, max, limit), &selection, grouping, is_member).await?;
     if found.is_empty() { Err(ApiError::not_found()) } else { Ok(found) }
 }
 
 async fn read(User(caller): User, Path(key): Path<String>) -> ApiResult {
-    let found = find(&caller, &key).await?;
+    let found = find(&caller, &key, &Grouping::default(), u32::MAX).await?;
     let groups = groups(&found, |_| key.clone());
     json(&Results::new(&groups, &sampled_accounts(&caller, &groups).await?, &caller.base, Expansion::Full))
 }
 
 async fn dismiss(User(caller): User, Path(key): Path<String>) -> ApiResult {
-    inbox::dismiss(&caller, &find(&caller, &key).await?).await.map(|()| empty_object())
+    inbox::dismiss(&caller, &find(&caller, &key, &Grouping::NONE, u32::MAX).await?).await.map(|()| empty_object())
 }
 
 async fn accounts(User(caller): User, Path(key): Path<String>) -> ApiResult {
-    let mut found = find(&caller, &key).await?;
-    found.truncate(to_usize(PageSize::ACCOUNTS.max));
+    let found = find(&caller, &key, &Grouping::NONE, PageSize::ACCOUNTS.max).await?;
     let groups = groups(&found, ungrouped_key);
     json(&Results::new(&groups, &sampled_accounts(&caller, &groups).await?, &caller.base, Expansion::Full).accounts)
 }
 
-async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Filter, Grouping)>) -> ApiResult {
-    let (page, filter, grouping) = params;
-    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, |one| grouping.key_of(one)).await?}))
+async fn unread_count(User(caller): User, Params(params): Params<(PageParams, Filter, GroupParams)>) -> ApiResult {
+    let (page, filter, groups) = params;
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, &Grouping::of(&groups.grouped_types)).await?}))
 }
 
 /// The key of a group, and its members.
@@ -160,7 +152,7 @@ fn groups(found: &[Notification], key_of: impl Fn(&Notification) -> String) -> V
 }
 
 async fn sampled_accounts(caller: &Caller, groups: &[Group<'_>]) -> ApiResult<Accounts> {
-    let names = names(groups.iter().flat_map(|(_, members)| members.iter().take(SAMPLE).copied()));
+    let names = names(groups.iter().flat_map(|(_, members)| members.iter().take(GROUP_SAMPLE).copied()));
     let accounts = caller.accounts(names).await?;
     with_applicants(accounts, groups.iter().flat_map(|(_, members)| members.iter().copied()), &caller.base)
 }
@@ -182,7 +174,7 @@ impl<'a> Results<'a> {
         let mut shown = Vec::new();
         for (key, members) in groups {
             let mut sample = Vec::new();
-            for one in members.iter().take(SAMPLE) {
+            for one in members.iter().take(GROUP_SAMPLE) {
                 let Some(user) = named(known, &one.by) else { continue };
                 let (_, is_full) = accounts.entry(user.id()).or_insert((&*user.json, expansion == Expansion::Full));
                 *is_full |= sample.is_empty();
@@ -209,9 +201,10 @@ fn group(key: &str, members: &[&Notification], sample: &[String], accounts: &Acc
     let (newest, oldest) = members.first().zip(members.last())?;
     let timestamp = newest.timestamp.hlc;
     let sign_ups = sign_ups(newest).filter(|_| *key == group_key(newest)).map_or(0, to_usize);
+    let omitted: usize = members.iter().filter_map(|one| one.omitted).map(to_usize).sum();
     let mut group = json!({
         "group_key": key,
-        "notifications_count": members.len().max(sign_ups),
+        "notifications_count": (members.len() + omitted).max(sign_ups),
         "type": type_name(newest),
         "most_recent_notification_id": numeric_id(newest),
         "page_min_id": ids::of_timestamp(oldest.timestamp.hlc),

@@ -4,13 +4,13 @@ use axum::extract::Path;
 use axum::http::Uri;
 use serde_json::json;
 
-use crate::common::inbox::{self, Filter, Window};
+use crate::common::inbox::{self, Filter, Grouping, Window};
 use crate::common::paging::{PageParams, with_links};
 use crate::common::writes::set_text;
 use gaggle_base::time::Hlc;
 use gaggle_client::ReadOnes;
 use gaggle_client::v2::{Collection, Notification, first_of};
-use gaggle_web::entities::notification::{listed_post, names, notification, parties, ungrouped_key, with_status};
+use gaggle_web::entities::notification::{listed_post, names, notification, parties, with_status};
 use gaggle_web::entities::site_notice::with_applicants;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -33,7 +33,7 @@ pub(crate) fn routes() -> ApiRoutes {
 }
 
 async fn list(User(caller): User, uri: Uri, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
-    let (found, links) = inbox::page(&caller, &page, &filter, ungrouped_key).await?;
+    let (found, links) = inbox::page(&caller, &page, &filter, &Grouping::NONE).await?;
     let posts = Vec::from_iter(found.iter().filter_map(listed_post));
     let names = found.iter().flat_map(parties).collect();
     let (statuses, accounts) = caller.statuses_with(&posts, names).await?;
@@ -52,7 +52,7 @@ async fn read(User(caller): User, Path(id): Path<String>) -> ApiResult {
 }
 
 async fn unread_count(User(caller): User, Params((page, filter)): Params<(PageParams, Filter)>) -> ApiResult {
-    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, ungrouped_key).await?}))
+    json(&json!({"count": inbox::unread_count(&caller, &page, &filter, &Grouping::NONE).await?}))
 }
 
 async fn dismiss(User(caller): User, Path(id): Path<String>) -> ApiResult {

@@ -9,6 +9,7 @@ use crate::common::paging::PageParams;
 use crate::common::posts::{at, find, status_response, timeline_response};
 use crate::common::writes::toggle;
 use gaggle_client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
+use gaggle_client::v2::{Omitted, PostSelection};
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::{Params, variant};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -72,7 +73,8 @@ async fn change_policy(User(caller): User, Path(id): Path<String>, Params(params
 
 async fn list(caller: Caller, Path(id): Path<String>, uri: Uri, Params(page): Params<PageParams>) -> ApiResult {
     let post = find(&caller.client, &id).await?;
-    timeline_response(&caller, &uri, &page, &[Timeline::Quotes(post.post_id())], |quote| quote.quoted().is_some()).await
+    let selection = PostSelection::ALL.without([Omitted::WithoutQuote]);
+    timeline_response(&caller, &uri, &page, &[Timeline::Quotes(post.post_id())], &selection).await
 }
 
 /// Withdraws the caller's post from a post that quotes it, and responds with that post.

@@ -4,8 +4,10 @@
 //! messages of its conversation, which it need not reply to.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use axum::extract::Path;
+use serde_json::value::RawValue;
 
 use crate::common::posts::find;
 use gaggle_base::limits;
@@ -22,33 +24,34 @@ pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new().get("/api/v1/statuses/{id}/context", Scope("read:statuses"), context).in_one_call()
 }
 
-/// A status, and at least the posts above and below it.
-async fn read(client: &Client, id: &str) -> ApiResult<(PostView, Vec<PostView>)> {
-    let read = |of| client.page(of, PageOf::Newest { before: None }, limits::ANSWER_POSTS_MAX);
+/// A status, and at least the posts above and below it; `None` if it has neither, and no other server can add any.
+async fn read(client: &Client, id: &str) -> ApiResult<Option<(PostView, Vec<PostView>)>> {
     if let Some(PostRef::Timestamp(at)) = ids::post(id) {
-        let posts = match read(Timeline::Context(at)).await {
+        let posts = match client.context(at).await {
             Err(ClientError::Refused(_)) => Vec::new(),
+            Ok(posts) if posts.is_empty() => return Ok(None),
             result => result?,
         };
         if let Some(post) = posts.iter().find(|post| post.details.created == at) {
-            return Ok((post.clone(), posts));
+            return Ok(Some((post.clone(), posts)));
         }
     }
     // The post is still on its way to this host, or the id is that of a boost or a retry.
     let post = find(client, id).await?;
-    let posts = read(Timeline::Thread(post.post_id())).await?;
-    Ok((post, posts))
+    let whole = PageOf::Newest { before: None };
+    let posts = client.page(Timeline::Thread(post.post_id()), whole, limits::ANSWER_POSTS_MAX).await?;
+    Ok(Some((post, posts)))
 }
 
 async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
-    let (post, mut posts) = read(&caller.client, &id).await?;
-    let preview = gaggle_web::jobs::preview::of_opened(std::sync::Arc::clone(&caller.gateway), &post);
+    let Some((post, mut posts)) = read(&caller.client, &id).await? else { return respond(&[], &[]) };
+    let preview = gaggle_web::jobs::preview::of_opened(Arc::clone(&caller.gateway), &post);
     if backfill::thread(&caller, &post, Box::pin(preview)).await {
-        posts = read(&caller.client, &id).await?.1;
+        posts = read(&caller.client, &id).await?.map_or(posts, |(_, newer)| newer);
     }
     let top = ancestors(&post, &posts).into_iter().next();
     if backfill::ancestors(&caller, top.as_ref().unwrap_or(&post)).await {
-        posts = read(&caller.client, &id).await?.1;
+        posts = read(&caller.client, &id).await?.map_or(posts, |(_, newer)| newer);
     }
     let mut ancestors = ancestors(&post, &posts);
     let descendants = descendants(&post, &posts);
@@ -62,7 +65,11 @@ async fn context(caller: Caller, Path(id): Path<String>) -> ApiResult {
     let count = ancestors.len();
     ancestors.extend(descendants);
     let (statuses, _) = caller.statuses_with(&ancestors, BTreeSet::new()).await?;
-    let parts = [("ancestors", &statuses[..count]), ("descendants", &statuses[count..])];
+    respond(&statuses[..count], &statuses[count..])
+}
+
+fn respond(ancestors: &[Option<Arc<RawValue>>], descendants: &[Option<Arc<RawValue>>]) -> ApiResult {
+    let parts = [("ancestors", ancestors), ("descendants", descendants)];
     json(&BTreeMap::from(parts.map(|(name, part)| (name, Vec::from_iter(part.iter().filter_map(Option::as_deref))))))
 }
 

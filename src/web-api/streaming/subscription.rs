@@ -5,9 +5,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::cursor::Delivered;
-use crate::common::posts::{is_reply, is_unlisted, passes_media_filter};
 use gaggle_base::id::Hashtag;
-use gaggle_client::v2::{Conversation, PostView, Stream, StreamEvent, StreamKind};
+use gaggle_client::v2::{
+    Conversation, Omitted, PostOrigin, PostSelection, PostView, Stream, StreamEvent, StreamKind, Visibility,
+};
 use gaggle_web::entities::conversation::conversation;
 use gaggle_web::entities::site_notice::with_applicants;
 use gaggle_web::entities::{notification, status};
@@ -75,15 +76,17 @@ impl Subscription {
     /// Whether the stream omits this post. Like the public timeline, the public stream has no replies.
     fn omits(&self, post: &PostView) -> bool {
         let only_media = self.stream.ends_with(":media") || matches!(self.only_media.as_deref(), Some("1" | "true"));
-        let other_origin = if post.details.remote().is_some() { ":local" } else { ":remote" };
-        if self.stream.contains(other_origin) || !passes_media_filter(Some(only_media), post) {
-            return true;
-        }
-        match self.stream.trim_end_matches(":media") {
-            "user" | "user:notification" | "direct" | "list" => false,
-            "public" | "public:local" | "public:remote" => is_unlisted(post) || is_reply(post),
-            _ => is_unlisted(post),
-        }
+        let is_timeline = matches!(self.stream.trim_end_matches(":media"), "public" | "public:local" | "public:remote");
+        let is_personal = matches!(self.stream.as_str(), "user" | "user:notification" | "direct" | "list");
+        let omitted = [(only_media, Omitted::WithoutMedia), (is_timeline, Omitted::Replies)];
+        let origins = [(":local", PostOrigin::Local), (":remote", PostOrigin::Remote)];
+        let selection = PostSelection {
+            omitted: omitted.into_iter().filter(|(is_omitted, _)| *is_omitted).map(|(_, what)| what).collect(),
+            origin: origins.into_iter().find(|(name, _)| self.stream.contains(name)).map(|(_, origin)| origin),
+            narrowest: (!is_personal).then_some(Visibility::Public),
+            ..PostSelection::ALL
+        };
+        !selection.admits(post)
     }
 
     /// The `stream` field of this stream's events.

@@ -6,15 +6,14 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::common::paging::{PageParams, PageSize};
-use crate::common::posts::{is_reply, passes_media_filter, timeline_response};
+use crate::common::posts::timeline_response;
 use crate::common::users::{self, account_name, accounts_response, related_response, user_ref, user_refs};
-use gaggle_base::id::Hashtag;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::Profile;
 use gaggle_client::v2::remote::RemoteProfile;
 use gaggle_client::v2::{Collection, Query, Related, Timeline};
+use gaggle_client::v2::{Omitted, PostSelection};
 use gaggle_web::entities::account::account;
-use gaggle_web::entities::tag;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::backfill;
 use gaggle_web::federation::site::Site;
@@ -161,15 +160,12 @@ async fn statuses(
         backfill::profile(&caller, &profile, before).await;
     }
     let list = if filter.pinned == Some(true) { Timeline::PinnedBy(name) } else { Timeline::Profile(name) };
-    let no_replies = filter.exclude_replies == Some(true);
-    let no_boosts = filter.exclude_reblogs == Some(true);
-    let tag = filter.tagged.as_deref().map(Hashtag::fold);
-    timeline_response(&caller, &uri, &page, &[list], |post| {
-        let is_boost = post.details.boosted_by.is_some();
-        let is_tagged = tag.as_ref().is_none_or(|tag| tag::has(post, tag));
-        is_tagged
-            && passes_media_filter(filter.only_media, post)
-            && if is_boost { !no_boosts } else { !(no_replies && is_reply(post)) }
-    })
-    .await
+    let omitted = [
+        (filter.exclude_replies, Omitted::Replies),
+        (filter.exclude_reblogs, Omitted::Boosts),
+        (filter.only_media, Omitted::WithoutMedia),
+    ];
+    let omitted = omitted.into_iter().filter(|(is_set, _)| *is_set == Some(true)).map(|(_, what)| what).collect();
+    let selection = PostSelection { omitted, all_tags: Vec::from_iter(filter.tagged), ..PostSelection::ALL };
+    timeline_response(&caller, &uri, &page, &[list], &selection).await
 }

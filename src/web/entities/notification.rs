@@ -19,42 +19,48 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::site_notice::GROUP_SPAN_US as SPAN_US;
 use gaggle_client::v2::{Notification, NotificationKind, PostView};
 
-/// The API's names for the kinds of notification that Gaggle has.
-pub const KINDS: [&str; 15] = [
-    "status",
-    "mention",
-    "follow",
-    "follow_request",
-    "favourite",
-    "reblog",
-    "poll",
-    "quote",
-    "moderation_warning",
-    "update",
-    "severed_relationships",
-    "admin.report",
-    "admin.sign_up",
-    "admin.wave",
-    "admin.appeal",
+/// The API's names for the types of notification that Gaggle has, each with a kind that can have it.
+const TYPES: [(&str, NotificationKind); 17] = [
+    ("status", NotificationKind::Status),
+    ("mention", NotificationKind::Mention),
+    ("mention", NotificationKind::Reply),
+    ("follow", NotificationKind::Follow),
+    ("follow_request", NotificationKind::FollowRequest),
+    ("favourite", NotificationKind::Like),
+    ("reblog", NotificationKind::Boost),
+    ("poll", NotificationKind::Poll),
+    ("quote", NotificationKind::Quote),
+    ("moderation_warning", NotificationKind::Warning),
+    ("moderation_warning", NotificationKind::Site),
+    ("update", NotificationKind::Update),
+    ("severed_relationships", NotificationKind::Site),
+    ("admin.report", NotificationKind::Site),
+    ("admin.sign_up", NotificationKind::Site),
+    ("admin.wave", NotificationKind::Site),
+    ("admin.appeal", NotificationKind::Site),
 ];
+/// The types that form groups.
+pub const GROUPED_TYPES: [&str; 4] = ["favourite", "reblog", "follow", "admin.sign_up"];
 /// At the size of our ids, JavaScript can represent only every 1,024th integer.
 const NUMBER_STEP: u64 = 1_024;
 
 /// The API's name for the type of a notification.
 pub fn type_name(one: &Notification) -> &'static str {
-    match one.kind {
-        NotificationKind::Mention | NotificationKind::Reply => "mention",
-        NotificationKind::Follow => "follow",
-        NotificationKind::FollowRequest => "follow_request",
-        NotificationKind::Like => "favourite",
-        NotificationKind::Status => "status",
-        NotificationKind::Boost => "reblog",
-        NotificationKind::Poll => "poll",
-        NotificationKind::Update => "update",
-        NotificationKind::Quote => "quote",
-        NotificationKind::Warning => "moderation_warning",
-        NotificationKind::Site => one.notice.as_ref().map_or("unknown", |notice| notice.subject.type_name()),
+    match &one.notice {
+        Some(notice) => notice.subject.type_name(),
+        None => TYPES.iter().find(|(_, kind)| *kind == one.kind).map_or("unknown", |(name, _)| name),
     }
+}
+
+/// The types of the site's notices.
+pub fn notice_types() -> impl Iterator<Item = &'static str> {
+    TYPES.into_iter().filter(|(_, kind)| *kind == NotificationKind::Site).map(|(name, _)| name)
+}
+
+/// The kinds that can have one of the wanted types.
+pub fn kinds(is_wanted: impl Fn(&str) -> bool) -> Vec<NotificationKind> {
+    let wanted = TYPES.into_iter().filter(|(name, _)| is_wanted(name)).map(|(_, kind)| kind);
+    BTreeSet::from_iter(wanted).into_iter().collect()
 }
 
 /// The names of all accounts that these notifications refer to.

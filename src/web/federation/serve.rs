@@ -28,6 +28,7 @@ use gaggle_base::topology::Readers;
 use gaggle_client::token_key;
 use gaggle_client::v2::federation_model::{AccountState, Object};
 use gaggle_client::v2::{Client, Collection, PageOf, PostId, PostView, Query, RecordKey, Timeline, Value, Visibility};
+use gaggle_client::v2::{PostOrigin, PostSelection, TimeRange};
 use gaggle_federation::discovery::{Handle, local_name};
 use gaggle_federation::{MEDIA_TYPE, is_activity_type, outgoing};
 
@@ -209,8 +210,8 @@ async fn key(State(gateway): State<Arc<Gateway>>, Path(user): Path<String>, part
 }
 
 /// Whether a post may be listed for everybody.
-fn is_listed(post: &PostView) -> bool {
-    post.details.federated.is_some() && !post.visibility().is_restricted()
+fn listed() -> PostSelection {
+    PostSelection { origin: Some(PostOrigin::Shared), ..PostSelection::within(Visibility::Unlisted) }
 }
 
 async fn collection(
@@ -254,15 +255,23 @@ async fn collection(
         ("featured", _) => (Timeline::PinnedBy(by), None),
         (_, _) => return Err(ApiError::not_found()),
     };
-    let mut posts = reader.page(timeline, before, PAGE_POSTS).await?;
+    let range = TimeRange { before, limit: PAGE_POSTS, ..TimeRange::ALL };
+    let mut posts = reader.client.select(timeline.clone(), &listed(), range).await?;
     while name == "outbox" && posts.len() > 1 && posts.iter().map(PostView::content_bytes).sum::<usize>() > PAGE_BYTES {
         posts.pop();
     }
+    // One read as the author shows which of them have no parent at all, and so need no query of their own.
+    let own = site.client.as_account(user).select(timeline, &listed(), range).await.unwrap_or_default();
+    let is_first = |post: &PostView| own.iter().any(|own| own.id == post.id && own.details.reply_to.is_none());
     let mut notes = Vec::new();
-    for post in posts.iter().filter(|post| is_listed(post)) {
-        notes.push(note_in_thread(site, post).await?);
+    for post in &posts {
+        notes.push(if is_first(post) {
+            documents::note(site, post).await?
+        } else {
+            note_in_thread(site, post).await?
+        });
     }
-    fetchers::note(site, &parts, posts.iter().filter(|post| is_listed(post)).cloned().collect());
+    fetchers::note(site, &parts, posts.clone());
     if name == "featured" {
         return Ok(respond(outgoing::inline_collection(&id, notes.iter().map(outgoing::note).collect())));
     }
@@ -283,7 +292,8 @@ async fn replies(
         return Err(reader.site.no_document().await);
     }
     let thread = reader.page(Timeline::Thread(post.clone()), None, limits::ANSWER_POSTS_MAX).await?.into_iter();
-    let replies = thread.filter(|reply| reply.details.reply_to.as_ref() == Some(&post) && is_listed(reply));
+    let replies =
+        thread.filter(|reply| reply.details.reply_to.as_ref() == Some(&post) && !reply.visibility().is_restricted());
     let mut replies = Vec::from_iter(replies.rev());
     replies.sort_by_key(|reply| reply.details.user != post.author);
     let uris: Vec<Json> = replies.into_iter().filter_map(|reply| Some(reply.details.federated?.uri.into())).collect();

@@ -27,14 +27,13 @@ use crate::server::caller::{Caller, Visitor};
 use crate::server::state::Routes;
 use crate::ui::assets;
 use gaggle_client::PageOf;
-use gaggle_client::v2::{PostRef, PostView, Profile, Timeline, Visibility};
+use gaggle_client::v2::{Omitted, PostRef, PostSelection, PostView, Profile, TimeRange, Timeline, Visibility};
 
 /// How long a page waits for its tags. The web UI must load while the cluster is unavailable.
 const WAIT: Duration = Duration::from_secs(2);
 const SUMMARY_CHARS_MAX: usize = 200;
-/// The most items in a feed. They are chosen from the newest [`FEED_POSTS_READ`] posts.
-const FEED_ITEMS_MAX: usize = 20;
-const FEED_POSTS_READ: u32 = 100;
+/// The most items in a feed.
+const FEED_ITEMS_MAX: u32 = 20;
 
 pub(super) fn routes() -> Routes {
     let paths = ["/@{name}", "/@{name}/", "/@{name}/{*rest}", "/%40{name}", "/%40{name}/", "/%40{name}/{*rest}"];
@@ -235,14 +234,9 @@ async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
     if profile.remote.is_some() {
         return Err(ApiError::not_found());
     }
-    let list = Timeline::Profile(profile.name.clone());
-    let mut posts = caller.client.page(list, PageOf::Newest { before: None }, FEED_POSTS_READ).await?;
-    posts.retain(|post| {
-        let is_reply = post.details.reply_to.as_ref().is_some_and(|parent| parent.author != profile.user);
-        post.visibility() == Visibility::Public && post.details.boosted_by.is_none() && !is_reply
-    });
-    posts.sort_by_key(|post| std::cmp::Reverse(post.timestamp.hlc));
-    posts.truncate(FEED_ITEMS_MAX);
+    let selection = PostSelection::within(Visibility::Public).without([Omitted::Replies]);
+    let newest = TimeRange { limit: FEED_ITEMS_MAX, ..TimeRange::ALL };
+    let posts = caller.client.select(Timeline::By(profile.name.clone()), &selection, newest).await?;
     let items = Shown::all(&caller, posts).await?;
     let xml = html! {
         (PreEscaped("<?xml version=\"1.0\" encoding=\"UTF-8\"?>"))

@@ -11,6 +11,7 @@ mod everyday;
 mod expectations;
 mod forms;
 mod jobs;
+mod lopsided;
 mod oauth;
 mod paging;
 mod personal;

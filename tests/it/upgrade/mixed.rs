@@ -13,7 +13,7 @@ use crate::faults::cloning;
 use gaggle_base::capability;
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;
-use gaggle_testkit::processes::{Cluster, HOSTS, PATIENCE, Status, Ups};
+use gaggle_testkit::processes::{App, Cluster, HOSTS, PATIENCE, Status, Ups};
 
 const LENSS3: [&str; 3] = ["W5", "W6", "W7"];
 
@@ -40,8 +40,12 @@ async fn old_read(cluster: &Cluster, arguments: &str, keys: &[&str]) -> Value {
 
 /// Starts these processes: those of lenss3 with the program of the release.
 fn start_nodes(cluster: &Cluster, ids: &[&'static str]) -> BTreeMap<&'static str, Up> {
+    start_with(cluster, ids, |id| LENSS3.contains(&id))
+}
+
+fn start_with(cluster: &Cluster, ids: &[&'static str], is_old: fn(&str) -> bool) -> BTreeMap<&'static str, Up> {
     let node = |id: &&'static str| {
-        let program = if LENSS3.contains(id) { release() } else { binary().to_owned() };
+        let program = if is_old(id) { release() } else { binary().to_owned() };
         (*id, Up::node(&[program], &cluster.topology(), id, cluster.path(&format!("{id}.log"))))
     };
     ids.iter().map(node).collect()
@@ -139,5 +143,43 @@ async fn an_empty_host_is_filled_by_the_release() {
     cloning::wait_until_filled(&cluster, &[]).await;
     let events = cluster.gaggle(&["events"]).await.out;
     assert!(events.contains(": cloned"), "{events}");
+    stop_nodes(nodes);
+}
+
+/// A primary of the release rejects a query with a field that it does not know.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the program of the release: run tests/release/mixed"]
+async fn a_new_gateway_selects_from_the_primaries_of_the_release() {
+    let cluster = Cluster::prepare(Ups::One);
+    let nodes = start_with(&cluster, &PROCESSES, |id| id.starts_with('W'));
+    cluster.wait("healthy", Status::is_healthy).await;
+    block_in_place(|| {
+        let [ann, bob] = ["ann", "bob"].map(|name| App::register(vec![cluster.gateways()[0].clone()], name));
+        let act = |app: &App, path: &str, body| app.call("POST", &format!("/api/v1/{path}"), "", &body)["id"].clone();
+        let post = ann.post("The #geese are back");
+        ann.post("So are the ducks");
+        act(&ann, "featured_tags", json!({"name": "geese"}));
+        act(&ann, &format!("accounts/{}/follow", bob.id), json!({}));
+        let list = act(&ann, "lists", json!({"title": "friends"}));
+        let members = format!("lists/{}/accounts", list.as_str().unwrap());
+        act(&ann, &members, json!({"account_ids": [bob.id]}));
+        act(&bob, &format!("statuses/{}/favourite", post["id"].as_str().unwrap()), json!({}));
+        act(&bob, "statuses", json!({"status": "@ann hello", "visibility": "direct"}));
+
+        let expected = [
+            ("timelines/public".to_owned(), 2),
+            ("timelines/public?only_media=true".to_owned(), 0),
+            (format!("accounts/{}/statuses?tagged=geese", ann.id), 1),
+            (format!("accounts/{}/featured_tags", ann.id), 1),
+            ("notifications?types[]=favourite&limit=1".to_owned(), 1),
+            ("notifications?min_id=1".to_owned(), 2),
+            ("conversations?min_id=1".to_owned(), 1),
+            (members, 1),
+        ];
+        for (path, count) in expected {
+            assert_eq!(ann.get(&format!("/api/v1/{path}")).as_array().unwrap().len(), count, "{path}");
+        }
+        assert_eq!(ann.get("/api/v2/notifications/unread_count")["count"], 2);
+    });
     stop_nodes(nodes);
 }

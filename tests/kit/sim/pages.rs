@@ -58,5 +58,6 @@ pub(crate) fn request(name: String, since: gaggle_base::id::VersionVector) -> Re
         before: None,
         after: None,
         floor: None,
+        selection: None,
     }))
 }

@@ -421,6 +421,7 @@ impl World {
                     before: None,
                     after: None,
                     floor: None,
+                    selection: None,
                 }));
             }
             UserOp::Member => return self.member_body(person),

@@ -509,6 +509,7 @@ fn a_search_cannot_reuse_the_number_of_a_pending_one() {
             before: None,
             after: None,
             floor: None,
+            selection: None,
         }));
         let mut out = Outputs::new();
         primary.handle_request(at(1), ask(1, 1, 3, body), &mut out);

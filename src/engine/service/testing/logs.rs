@@ -32,8 +32,18 @@ pub(crate) fn timeline(
     of: Option<&str>,
 ) -> Page {
     let of = of.map_or(Timeline::Home, |name| Timeline::By(name.to_owned()));
-    let query =
-        (user(1), Query::Posts(PostsQuery { of, limit, since: since.cloned(), before, after: None, floor: None }));
+    let query = (
+        user(1),
+        Query::Posts(PostsQuery {
+            of,
+            limit,
+            since: since.cloned(),
+            before,
+            after: None,
+            floor: None,
+            selection: None,
+        }),
+    );
     let QueryResponse::Posts { posts, more, cursor, .. } = answer(rows, shown, &query).unwrap() else {
         panic!("not posts")
     };

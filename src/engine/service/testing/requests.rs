@@ -134,7 +134,7 @@ fn others(post: &PostId, now: Wall) -> Vec<(&'static str, Query)> {
         ("conversations", Query::conversations(PAGE)),
         ("conversation", Query::Conversation(conversation())),
         ("media usage", Query::MediaUsage(now)),
-        ("list members", Query::Personal(PersonalQuery::ListMembers(1))),
+        ("list members", Query::Personal(PersonalQuery::ListMembers(1, None))),
         ("lists with", Query::Personal(PersonalQuery::ListsWith(user(1)))),
         ("account options", Query::Personal(PersonalQuery::AccountOptions(vec![user(1)]))),
         ("ancestors", Query::Personal(PersonalQuery::Ancestors(post.clone()))),

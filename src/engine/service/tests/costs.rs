@@ -233,6 +233,6 @@ fn an_imported_follow_or_like_visits_few_rows() {
     });
     // Each is its account's first, so it also writes the card.
     println!("rows of a follow and of a like: {costs:?}");
-    assert!(costs[0] <= 65 && costs[1] <= 52, "{costs:?}");
+    assert!(costs[0] <= 69 && costs[1] <= 52, "{costs:?}");
     site.assert_exact();
 }

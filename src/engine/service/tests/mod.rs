@@ -16,6 +16,7 @@ mod pages;
 mod portability;
 mod salvage;
 mod sanctions;
+mod selections;
 mod snapshot;
 mod sweep;
 mod trim;

@@ -133,7 +133,7 @@ fn list_members_and_mutes_are_the_same_after_an_import() {
     mute_briefly(&mut from, BOB, "dan");
     from.run(BOB, Operation::set_account(Collection::Mute, "dan", Value::On));
     for host in [moved(&mut from), from] {
-        let members = host.response(BOB, Query::Personal(PersonalQuery::ListMembers(1)));
+        let members = host.response(BOB, Query::Personal(PersonalQuery::ListMembers(1, None)));
         assert_eq!(members, QueryResponse::Value(Value::of(&vec!["cat".to_owned()])));
         assert_eq!([BOB, CAT].map(|who| host.sees(who, Timeline::Public).len()), [0, 1]);
     }

@@ -40,7 +40,8 @@ fn named(response: &QueryResponse) -> BTreeMap<&str, Option<UserId>> {
         listed.extend(posts);
     } else if let QueryResponse::Notifications { found, .. } = response {
         listed.extend(found.iter().flat_map(|one| &one.post));
-        all.extend(found.iter().map(|one| (one.by.as_str(), None)));
+        let further = found.iter().flat_map(|one| &one.further).flatten();
+        all.extend(found.iter().chain(further).map(|one| (one.by.as_str(), None)));
     }
     for post in listed.into_iter().flat_map(|post| post.quoted().into_iter().chain([post])) {
         all.insert(&post.author, Some(post.details.user));

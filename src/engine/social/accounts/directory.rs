@@ -50,7 +50,8 @@ pub(crate) fn search_followed(viewer: &Viewer<'_>, text: &str) -> QueryResponse 
     let folded = fold(text);
     let follows = Follows::new(view);
     let mut found = BTreeSet::new();
-    for (user, _) in view.accounts_on(viewer.user, Collection::Follow) {
+    let followed = || view.accounts_on(viewer.user, Collection::Follow).into_iter().map(|(user, _)| user).collect();
+    for user in with_rarest_term(view.rows, text).unwrap_or_else(followed) {
         if let Some(name) = names::registration(view.rows, user).map(|(_, row)| row.registered.name.folded())
             && is_meant(view, &folded, &name, user)
             && follows.is_following(viewer.user, user)

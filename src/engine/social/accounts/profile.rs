@@ -3,7 +3,6 @@
 #[cfg(test)]
 mod tests;
 
-use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use unicode_normalization::char::is_combining_mark;
@@ -15,15 +14,15 @@ use crate::social::context::{Context, bad_request};
 use crate::social::counts::Counter;
 use crate::social::moderation;
 use crate::social::moderation::roles;
-use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
-use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::lists::{Merged, Source, Stretch};
 use crate::social::tables::names::{self, UserRow};
 use crate::social::tables::records::RecordRow;
 use crate::social::tables::remote;
+use crate::social::tables::scan::Direction;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
-use crate::social::viewer::{Viewer, web_visibility};
+use crate::social::viewer::Viewer;
 use gaggle_base::convert::is_unseen;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
@@ -37,6 +36,7 @@ use gaggle_protocol::model::posts::post::{Post, Restriction, Visibility};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::remote::RemoteProfile;
 use gaggle_protocol::model::remote::{Migration, remote_id};
+use gaggle_protocol::model::requests::post_selection::PostSelection;
 use gaggle_protocol::model::requests::query::Scope;
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::{self, Syntax};
@@ -159,7 +159,8 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         mentions: remote.is_none().then(|| mentions(view, &texts, &preferences)).flatten(),
         remote,
         noindex: view.is_on(user, Collection::NoIndex, &RecordKey::Own).then_some(true),
-        web_visibility: Some(web_visibility(view, user)).filter(|chosen| *chosen != WebVisibility::default()),
+        web_visibility: Some(remote::web_visibility(view.rows, user))
+            .filter(|chosen| *chosen != WebVisibility::default()),
         search_opt_out: view.is_on(user, Collection::SearchOptOut, &RecordKey::Own).then_some(true),
         hides_follows: view.is_on(user, Collection::HiddenFollows, &RecordKey::Own).then_some(true),
         extras: extras.map(Box::new),
@@ -169,7 +170,7 @@ fn without_successor(viewer: &Viewer<'_>, user: UserId) -> Option<Profile> {
         about,
         preferences,
         last_post: last_post(viewer, user),
-        posts: viewer.recount_posts(counts.posts, user).saturating_add(if knows_all {
+        posts: viewer.seen_posts(counts.posts, user).saturating_add(if knows_all {
             counts.private_posts
         } else {
             addressed()
@@ -221,7 +222,9 @@ fn is_activity(viewer: &Viewer<'_>, item: &Item) -> bool {
     }
     let boost = item.row(viewer.view.rows).and_then(|row| rows::decode::<RecordRow>(&row));
     let Some(key @ RecordKey::Post(post)) = boost.as_ref().map(|row| &row.record.key) else { return false };
-    viewer.may_know_stored_post(post) && viewer.may_know_boost(item.user, key)
+    viewer.view.turned_on(item.user, Collection::Boost, key).is_some_and(|(since, _)| since == item.timestamp)
+        && viewer.may_know_stored_post(post)
+        && viewer.may_know_boost(item.user, key)
 }
 
 /// The timestamp of an account's newest post or boost that the viewer may know of.
@@ -229,25 +232,17 @@ pub(super) fn last_post(viewer: &Viewer<'_>, author: UserId) -> Option<Hlc> {
     if !viewer.admits_author(author) {
         return None;
     }
-    let before = |end| Merged::new(viewer.view, &[Source::all(Topic::By(author))], end);
-    let mut items = before(None);
-    let derived = LazyCell::new(|| Derived::open(viewer.view.rows));
-    loop {
-        let item = items.next()?;
-        if is_activity(viewer, &item) {
-            return Some(item.timestamp.hlc);
-        }
-        let Some(derived) = derived.filter(|_| item.kind == Kind::Post && !item.subject.is_empty()) else { continue };
-        // Skips the run of posts that the viewer does not know, as far as one that names the viewer.
-        let unknown = if knows_private_posts(viewer, author) { Visibility::Direct } else { Visibility::Private };
-        let after = |at: Hlc| Hlc(at.0.saturating_add(1));
-        let last = |index| derived.newest(index, Some(after(item.timestamp.hlc))).next().map(|(at, _)| at);
-        let stop = last(Index::Runs(author, unknown)).max(last(Index::Addressed(author, viewer.user)))?;
-        // Posts of several hosts can share that time, and the indexes do not order those.
-        if stop < item.timestamp.hlc {
-            items = before(Timestamp::first_of(after(stop)));
-        }
+    let view = viewer.view;
+    let mut items = Merged::new(view, &[Source::all(Topic::By(author))], None);
+    let newest = items.next()?;
+    if is_activity(viewer, &newest) {
+        return Some(newest.timestamp.hlc);
     }
+    if let Some(parts) = viewer.authored_parts(author, &PostSelection::within(Visibility::Private)) {
+        items = Merged::empty(view, Direction::Descending, None);
+        parts.into_iter().for_each(|part| part.add_to(&mut items, view, Stretch::newest(None)));
+    }
+    items.find(|item| is_activity(viewer, item)).map(|item| item.timestamp.hlc)
 }
 
 /// Whether a character is visible without another one.

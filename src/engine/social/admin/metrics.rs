@@ -9,12 +9,11 @@ use crate::social::accounts::ranking;
 use crate::social::counts::Counter;
 use crate::social::moderation;
 use crate::social::tables::follows::Follows;
+use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{calendar, journal, records};
-use crate::social::viewer::Admitted;
-use crate::social::viewer::Viewer;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, micros};
 use gaggle_protocol::model::cluster::calendar::Calendar;
@@ -101,8 +100,8 @@ impl Census<'_> {
 
     /// The times of an account's posts on the requested days.
     fn posted(&self, user: UserId) -> Vec<Hlc> {
-        let posts = unrestricted_posts(self.view, user, usize::MAX, |at| self.day(at) >= *self.days.start());
-        posts.into_iter().map(|(at, _)| at).filter(|at| self.days.contains(&self.day(*at))).collect()
+        let posts = unrestricted_posts(self.view, user, |at| self.day(at) >= *self.days.start());
+        posts.map(|item| item.timestamp.hlc).filter(|at| self.days.contains(&self.day(*at))).collect()
     }
 }
 
@@ -120,20 +119,11 @@ fn reports(view: View<'_>, pick: impl Fn(Hlc, UserId, Triage) -> Option<Hlc>) ->
     times
 }
 
-/// Up to `limit` of an account's recent public and unlisted posts, the newest first.
-fn unrestricted_posts(
-    view: View<'_>,
-    user: UserId,
-    limit: usize,
-    is_recent: impl Fn(Hlc) -> bool,
-) -> Vec<(Hlc, PostId)> {
-    let anonymous = Viewer::any(view, Admitted::Member);
-    let items =
-        Merged::new(view, &[Source::all(Topic::By(user))], None).take_while(|item| is_recent(item.timestamp.hlc));
-    let posts = items.filter(|item| item.kind == Kind::Post).filter_map(|item| {
-        Some((item.timestamp.hlc, PostId { author: user, request: item.cause(view.rows)?.request }))
-    });
-    posts.filter(|(_, post)| anonymous.may_know_post(post)).take(limit).collect()
+/// An account's recent public and unlisted posts, the newest first. The subject of any other post is its restriction.
+fn unrestricted_posts(view: View<'_>, user: UserId, is_recent: impl Fn(Hlc) -> bool) -> impl Iterator<Item = Item> {
+    let items = Merged::new(view, &[Source::all(Topic::By(user))], None);
+    let recent = items.take_while(move |item| is_recent(item.timestamp.hlc));
+    recent.filter(|item| item.kind == Kind::Post && item.subject.is_empty())
 }
 
 /// What a server has sent last, also if it is hidden by now.
@@ -141,7 +131,9 @@ pub(super) fn newest_posts(view: View<'_>, domain: &str) -> Listing<ModeratedPos
     let mut newest: Vec<(Hlc, PostId)> = Vec::new();
     for user in selection::covered_by(view, domain) {
         let oldest = newest.get(NEWEST_POSTS - 1).map(|(at, _)| *at);
-        newest.extend(unrestricted_posts(view, user, NEWEST_POSTS, |at| Some(at) > oldest));
+        let dated =
+            |item: Item| Some((item.timestamp.hlc, PostId { author: user, request: item.cause(view.rows)?.request }));
+        newest.extend(unrestricted_posts(view, user, |at| Some(at) > oldest).take(NEWEST_POSTS).filter_map(dated));
         newest.sort_by(|one, other| other.cmp(one));
         newest.truncate(NEWEST_POSTS);
     }

@@ -52,6 +52,7 @@ impl Annotate for PostView {
 
 impl Annotate for Notification {
     fn annotate(&mut self, calendar: &Calendar) {
+        each(self.further.iter_mut().flatten(), calendar);
         self.date = self.date.or_else(|| calendar.corrected(self.timestamp.hlc));
         each(&mut self.post, calendar);
     }

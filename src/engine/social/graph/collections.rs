@@ -5,6 +5,7 @@ use crate::replica::keys::Timestamp;
 use crate::social::declaration::prelude::*;
 use crate::social::moderation::is_suspended;
 use crate::social::records::checks::new_value;
+use crate::social::tables::derived::classes::{self, Class, REQUESTING};
 use crate::social::tables::follows::Follows;
 use crate::social::tables::records;
 use crate::social::tables::view::View;
@@ -104,5 +105,7 @@ fn count_follow(keys: &mut Keys, write: LastWrite<'_>) {
     keys.actual.extend(approved.filter(|_| !is_suspended(rows, followee)).into_iter().flat_map(outgoing));
     if !is_suspended(rows, follower) {
         keys.actual.extend(approved.map_or_else(request, incoming));
+        let waiting = || Class(REQUESTING).key(Index::Received(followee), &classes::position(requested, follower));
+        keys.actual.extend(approved.is_none().then(waiting));
     }
 }

@@ -209,7 +209,11 @@ fn paging_continues_past_thousands_of_posts_by_a_suspended_account() {
     let page = |before, after| {
         let user = user(1);
         let of = Timeline::Public;
-        host.read(&(user, Query::Posts(PostsQuery { of, limit: 20, since: None, before, after, floor: None }))).unwrap()
+        host.read(&(
+            user,
+            Query::Posts(PostsQuery { of, limit: 20, since: None, before, after, floor: None, selection: None }),
+        ))
+        .unwrap()
     };
     let texts = |answer| {
         let QueryResponse::Posts { posts, .. } = answer else { panic!("no posts: {answer:?}") };

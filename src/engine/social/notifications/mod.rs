@@ -1,6 +1,7 @@
 //! Notifications: what other accounts did that concerns the viewer. The read marker is shared by all devices.
 
 pub(crate) mod collections;
+mod groups;
 pub(crate) mod late;
 mod policy;
 pub(crate) mod site;
@@ -14,11 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::replica::keys::Timestamp;
 use crate::social::moderation;
 use crate::social::tables::item::Item;
-use crate::social::tables::lists::Merged;
+use crate::social::tables::lists::{RowTest, Stretch};
+use crate::social::tables::scan::Direction;
 use crate::social::tables::{names, posts};
 use crate::social::viewer::event::{Event, Toggle};
 use crate::social::viewer::{Follows, Interests, Rendered, Renderer, Viewer, reach};
-use gaggle_base::convert::to_usize;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
@@ -27,76 +28,112 @@ use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::requests::query::ReadOnes;
 use gaggle_protocol::model::requests::response::{Notification, NotificationKind, PostView, QueryResponse};
+use gaggle_protocol::model::users::inbox_selection::InboxSelection;
 use gaggle_protocol::model::users::personal::Verdict;
 
 /// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
 pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {
-    select(viewer, Verdict::Accept, read, before, limit, &BTreeSet::new())
+    let position = |collection| marker(viewer, collection);
+    let after = (read == ReadOnes::LeftOut)
+        .then(|| position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)));
+    select(viewer, Verdict::Accept, &InboxSelection { after, ..Default::default() }, before, limit, &BTreeSet::new())
 }
 
 /// [`read`] for an app that polls. A [late] item is left out until it has moved, or the app would get it at both positions.
-pub(crate) fn read_for_app(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32, stable: Hlc) -> QueryResponse {
+pub(crate) fn read_for_app(
+    viewer: &Viewer<'_>,
+    before: Option<Hlc>,
+    limit: u32,
+    selection: InboxSelection,
+    stable: Hlc,
+) -> QueryResponse {
     let inbox = late::Inbox::new(viewer);
     let end = before.and_then(Timestamp::first_of);
-    let mut page = select(viewer, Verdict::Accept, ReadOnes::Included, end, limit, &inbox.late_positions());
+    let after = selection.after.max(Some(marker(viewer, Collection::NotificationsCleared)));
+    let selection = &InboxSelection { after, ..selection };
+    let mut page = select(viewer, Verdict::Accept, selection, end, limit, &inbox.late_positions());
     if let QueryResponse::Notifications { inbox: state, .. } = &mut page {
         *state = before.is_none().then(|| inbox.state(stable));
     }
     page
 }
 
-/// The newest notifications that the viewer's policy has filtered.
-pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
-    let may_filter = reach::may_hold(viewer.view, viewer.user);
-    select(viewer, Verdict::Filter, ReadOnes::Included, None, if may_filter { u32::MAX } else { 0 }, &BTreeSet::new())
+/// The position up to which the viewer has read or cleared the notifications.
+fn marker(viewer: &Viewer<'_>, collection: Collection) -> Hlc {
+    viewer.view.text(viewer.user, collection).parse().map_or(Hlc::ZERO, Hlc)
 }
 
-/// The notifications with this verdict, except those at the omitted positions.
+/// The newest notifications that the viewer's policy has filtered.
+pub(crate) fn read_filtered(viewer: &Viewer<'_>) -> QueryResponse {
+    let limit = if reach::may_hold(viewer.view, viewer.user) { u32::MAX } else { 0 };
+    select(viewer, Verdict::Filter, &InboxSelection::default(), None, limit, &BTreeSet::new())
+}
+
+/// The selected notifications with this verdict, except those at the omitted positions.
 fn select(
     viewer: &Viewer<'_>,
     wanted: Verdict,
-    read: ReadOnes,
+    selection: &InboxSelection,
     before: Option<Timestamp>,
     limit: u32,
     omitted: &BTreeSet<Hlc>,
 ) -> QueryResponse {
     let view = viewer.view;
     let user = viewer.user;
-    let position = |collection| view.text(user, collection).parse().map_or(Hlc::ZERO, Hlc);
-    let marker = match read {
-        ReadOnes::LeftOut => position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)),
-        ReadOnes::Included => Hlc::ZERO,
-    };
     let sources = sources::of(viewer);
     let notices = late::Notices::new(viewer, &sources);
-    let mut renderer = Renderer::new(view);
     let interests = Interests::new(view, user);
-    let mut scanned = 0;
-    let mut upto = Hlc::ZERO;
+    let mut renderer = Renderer::new(view);
     let mut events = BTreeMap::new();
-    let found: Vec<Notification> = Merged::new(view, &sources, before)
-        .take(limits::ANSWER_EFFECTS_MAX)
-        .inspect(|item| (scanned, upto) = (scanned + 1, item.timestamp.hlc))
-        .take_while(|item| item.timestamp.hlc > marker)
-        .filter(|item| !omitted.contains(&item.timestamp.hlc))
-        .filter_map(|item| Some((item.timestamp, notices.shown_at(item)?)))
-        // Of the viewer's own records, only those for the end of a poll and for an edit notify.
-        .filter(|(_, item)| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user))
-        .filter_map(|(position, item)| {
-            let found = if let Some(post) = item.revised_post() {
-                for_edit(viewer, item.timestamp, render(viewer, &mut renderer, &view.post(&post)?)?)
-            } else {
-                // One lookup settles all writes of a record.
-                let load = || view.memoized(item.key(), |view| Event::of(view, &item));
-                let event = events.entry((item.user, item.kind, item.subject.clone())).or_insert_with(load);
-                for_event(viewer, &mut renderer, &item, event)
-            };
-            notices.moved(found.filter(|one| policy::verdict(viewer, item.user, one) == wanted)?, position)
+    let mut notification = |item: &Item| {
+        let found = if let Some(post) = item.revised_post() {
+            for_edit(viewer, item.timestamp, render(viewer, &mut renderer, &view.post(&post)?)?)
+        } else {
+            // One lookup settles all writes of a record.
+            let load = || view.memoized(item.key(), |view| Event::of(view, item));
+            let event = events.entry((item.user, item.kind, item.subject.clone())).or_insert_with(load);
+            for_event(viewer, &mut renderer, item, event)
+        };
+        found.filter(|one| {
+            let notice_type = one.notice.as_ref().map(|notice| notice.subject.type_name());
+            selection.has_kind(one.kind)
+                && !selection.omitted_notices.iter().any(|name| Some(name.as_str()) == notice_type)
+                && selection.by.as_ref().is_none_or(|(_, name)| *name == one.by)
+                && policy::verdict(viewer, item.user, one) == wanted
         })
-        .take(to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX)))
-        .collect();
-    let next = (scanned == limits::ANSWER_EFFECTS_MAX && upto > marker).then_some(upto);
-    QueryResponse::new_notifications(found, view.upto.clone(), next)
+    };
+
+    let direction = if selection.from_oldest { Direction::Ascending } else { Direction::Descending };
+    let from = selection.after.map_or(Hlc::ZERO, |after| Hlc(after.0.saturating_add(1)));
+    let test = sources::row_test(user, selection);
+    let test = (selection.kinds.is_some() || selection.by.is_some()).then_some::<RowTest<'_>>(&test);
+    let mut items = sources::merge(viewer, &sources, selection, Stretch { direction, from, before }, test);
+    let mut page = groups::Page::new(viewer, selection, limit);
+    let mut scanned = 0;
+    let mut next = None;
+    while next.is_none()
+        && !page.is_complete()
+        && let Some(listed) = items.next()
+    {
+        let position = listed.timestamp;
+        // Of the viewer's own records, only those for the end of a poll and for an edit notify.
+        let is_heard = |item: &Item| (item.user != user || item.kind == Kind::Record) && !interests.silences(item.user);
+        let item = Some(listed).filter(|_| !omitted.contains(&position.hlc));
+        let item = item.and_then(|listed| notices.shown_at(listed));
+        // The limit of a scan does not cut a group, whose count would then be too low.
+        if item.as_ref().is_some_and(|item| item.timestamp == position && page.absorb(item, is_heard)) {
+            continue;
+        }
+        if let Some(item) = item.filter(is_heard)
+            && let Some(one) = notification(&item).and_then(|one| notices.moved(one, position))
+            && !page.add(&item, one)
+        {
+            break;
+        }
+        scanned += 1;
+        next = (scanned == limits::ANSWER_EFFECTS_MAX).then_some(position.hlc);
+    }
+    QueryResponse::new_notifications(page.finish(), view.upto.clone(), next)
 }
 
 fn render(viewer: &Viewer<'_>, renderer: &mut Renderer<'_>, item: &Item) -> Option<Rendered> {

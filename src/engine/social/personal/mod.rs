@@ -11,8 +11,10 @@ use crate::social::accounts::directory;
 use crate::social::auth::{devices, issuers};
 use crate::social::posts::deleted;
 use crate::social::tables::names;
+use crate::social::timelines::featured_tags;
 use crate::social::viewer::{Viewer, mutes};
-use crate::social::{accounts, dates, notifications};
+use crate::social::{accounts, dates, moderation, notifications};
+use gaggle_base::convert::to_usize;
 use gaggle_base::error::Refusal;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::limits;
@@ -21,6 +23,7 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::operator_id;
 use gaggle_protocol::model::record::{RecordKey, Value};
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::requests::response::QueryResponse;
 use gaggle_protocol::model::text::TextLimit;
 use gaggle_protocol::model::users::personal::{AccountOptions, PersonalQuery};
@@ -35,9 +38,9 @@ pub(crate) fn read(
     let view = viewer.view;
     let preferences = &viewer.preferences;
     Ok(QueryResponse::Value(match query {
-        PersonalQuery::ListMembers(list) => {
-            let members = preferences.members(*list).into_iter();
-            Value::of(&members.map(|user| names::shown_or_id(view.rows, user)).collect::<Vec<_>>())
+        PersonalQuery::ListMembers(list, range) => {
+            let members = range.map_or_else(|| preferences.members(*list), |range| members_in(viewer, *list, range));
+            Value::of(&Vec::from_iter(members.into_iter().map(|user| names::shown_or_id(view.rows, user))))
         }
         PersonalQuery::PostLimit => Value::of(&TextLimit::of_site(settings.post_chars)),
         PersonalQuery::FollowedMatches(text) => return Ok(directory::search_followed(viewer, text)),
@@ -53,17 +56,19 @@ pub(crate) fn read(
             viewer.check_readable(post)?;
             Value::of(&viewer.with_ancestors(post).collect::<Vec<_>>())
         }
-        PersonalQuery::FeaturedTags(name) => {
-            let keys = view.keys_on(accounts::resolve(view, name)?, Collection::FeaturedTag).into_iter();
-            let tags = keys.filter_map(|(key, _)| if let RecordKey::Tag(tag) = key { Some(tag) } else { None });
-            Value::of(&tags.map(String::from).collect::<Vec<_>>())
+        PersonalQuery::FeaturedTags(name) => Value::of(&featured_tags::names(view, accounts::resolve(view, name)?)),
+        PersonalQuery::FeaturedTagUses(name) => {
+            let author = accounts::resolve(view, name)?;
+            let tags = featured_tags::names(view, author).into_iter();
+            Value::of(&Vec::from_iter(tags.map(|tag| featured_tags::use_of(viewer, author, tag))))
         }
         PersonalQuery::Inviter => {
             Value::of(&issuers::inviter(view, viewer.user).map(|user| names::shown_or_id(view.rows, user)))
         }
         PersonalQuery::Inbox(_) => Value::of(&notifications::late::Inbox::new(viewer).state(stable)),
-        PersonalQuery::InboxPage(before, limit) => {
-            return Ok(notifications::read_for_app(viewer, *before, *limit, stable));
+        PersonalQuery::InboxPage(before, limit, selection) => {
+            let selection = selection.as_deref().cloned().unwrap_or_default();
+            return Ok(notifications::read_for_app(viewer, *before, *limit, selection, stable));
         }
         PersonalQuery::HasRequest(id) => Value::of(&stored_at(viewer, id).is_some()),
         PersonalQuery::RequestDate(id) => Value::of(&stored_at(viewer, id).map(|at| dates::of(view.rows, at))),
@@ -74,6 +79,18 @@ pub(crate) fn read(
         PersonalQuery::IsRevoked(device) => Value::of(&devices::is_revoked(view.rows, *device)),
         PersonalQuery::FilteredNotifications => return Ok(notifications::read_filtered(viewer)),
     }))
+}
+
+/// One page of a list's active members, by their ids.
+fn members_in(viewer: &Viewer<'_>, list: u64, range: TimeRange) -> Vec<UserId> {
+    let mut added = viewer.preferences.ever_added(list);
+    added.retain(|user| range.before_account.is_none_or(|before| *user < before) && Some(*user) > range.after_account);
+    if !range.from_oldest {
+        added.reverse();
+    }
+    let is_shown =
+        |user: &UserId| viewer.preferences.is_member(list, *user) && !moderation::is_suspended(viewer.view.rows, *user);
+    added.into_iter().filter(is_shown).take(to_usize(range.limit)).collect()
 }
 
 fn account_options(viewer: &Viewer<'_>, account: UserId) -> AccountOptions {

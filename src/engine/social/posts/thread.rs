@@ -15,6 +15,7 @@ use crate::social::tables::by_time;
 use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::posts::PostRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::timelines;
@@ -25,6 +26,8 @@ use gaggle_base::limits;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::requests::post_selection::Omitted;
+use gaggle_protocol::model::requests::query::PostsQuery;
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
 
 /// After so many replies beyond their authors' shares, the index by author is cheaper than scanning on.
@@ -40,11 +43,36 @@ pub(crate) fn read(viewer: &Viewer<'_>, post: &PostId, limit: u32) -> Result<Que
 }
 
 /// [`read`] for the post with a timestamp, without the other replies to its ancestors.
-pub(crate) fn context(viewer: &Viewer<'_>, at: Hlc, limit: u32) -> Result<QueryResponse, Refusal> {
-    let item = by_time::items_at(viewer.view, at).into_iter().find(|item| item.kind == Kind::Post);
-    let post = item.and_then(|item| Some(PostId { author: item.user, request: item.cause(viewer.view.rows)?.request }));
+pub(crate) fn context(viewer: &Viewer<'_>, at: Hlc, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
+    let view = viewer.view;
+    let read = || {
+        let item = by_time::items_at(view, at).into_iter().find(|item| item.kind == Kind::Post)?;
+        let row = item.row(view.rows)?;
+        let row = PostRow::decode(&row)?;
+        let post = PostId { author: item.user, request: row.cause.request.clone() };
+        if !query.selection().omits(Omitted::LonePost) || !is_lone(view, &post, &row) {
+            return read_below(viewer, &post, 1, query.limit).ok();
+        }
+        let is_readable = viewer.may_read(post.author, None)
+            && viewer.admits(post.author, row.presentation.as_deref(), row.extension.members_only)
+            && !Hidden::new(view.rows).has_post(&post);
+        is_readable.then(|| QueryResponse::new_posts(Vec::new(), false, view.upto.clone()))
+    };
     // The other error would name the id of a post that the viewer may not know.
-    post.and_then(|post| read_below(viewer, &post, 1, limit).ok()).ok_or_else(timelines::no_such_post)
+    read().ok_or_else(timelines::no_such_post)
+}
+
+/// Whether a post is local and unrestricted, and has neither a parent nor replies.
+fn is_lone(view: View<'_>, post: &PostId, row: &PostRow<'_>) -> bool {
+    let is_empty = |list: Topic| {
+        let list = list.key();
+        !view.rows.has_any(Table::Topics, &list, &keys::end(&list))
+    };
+    row.reply_to.is_none()
+        && row.extension.restriction.is_none()
+        && !row.extension.is_remote()
+        && is_empty(Topic::RepliesTo(post.clone()))
+        && is_empty(Topic::DeletedReplies(post.clone()))
 }
 
 /// A post and its ancestors, with the replies to the first `expanded` of those.

@@ -14,13 +14,14 @@ mod tests;
 
 pub use operators::is_operator;
 
-use crate::replica::keys::Timestamp;
 use crate::social::viewer::Viewer;
 use gaggle_base::error::Refusal;
 use gaggle_base::limits;
+use gaggle_protocol::model::requests::query::PostsQuery;
 use gaggle_protocol::model::requests::response::QueryResponse;
 
-/// The newest `limit` posts before a timestamp that match a search.
-pub fn posts(viewer: &Viewer<'_>, text: &str, before: Option<Timestamp>, limit: u32) -> Result<QueryResponse, Refusal> {
-    Ok(scan::Scan::new(viewer, text, limits::ANSWER_EFFECTS_MAX)?.page(before, limit))
+/// One page of the posts that match a search, the newest ones.
+pub fn posts(viewer: &Viewer<'_>, text: &str, query: &PostsQuery) -> Result<QueryResponse, Refusal> {
+    let scan = scan::Scan::new(viewer, text, limits::ANSWER_EFFECTS_MAX)?;
+    Ok(scan.selecting(query.selection()).page(query.before, query.limit))
 }

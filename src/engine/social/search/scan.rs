@@ -19,13 +19,18 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::requests::post_selection::PostSelection;
 use gaggle_protocol::model::requests::response::QueryResponse;
+
+/// Up to so many of an author's posts are cheaper to read than the posts of everybody that have a common word.
+const FEW_ITEMS: usize = 256;
 
 /// One query of a search.
 pub(crate) struct Scan<'a> {
     viewer: &'a Viewer<'a>,
     criteria: Criteria,
     author: Option<UserId>,
+    selection: Option<&'a PostSelection>,
     /// How many more posts the operators may reject.
     rejections_left: Cell<usize>,
     /// The post at which none were left.
@@ -36,7 +41,13 @@ impl<'a> Scan<'a> {
     pub(crate) fn new(viewer: &'a Viewer<'a>, text: &str, rejections_max: usize) -> Result<Self, Refusal> {
         let criteria = Criteria::new(viewer, text)?;
         let rejections_left = Cell::new(rejections_max);
-        Ok(Self { viewer, author: criteria.author(), criteria, rejections_left, stopped_at: Cell::new(None) })
+        let author = criteria.author();
+        Ok(Self { viewer, author, selection: None, criteria, rejections_left, stopped_at: Cell::new(None) })
+    }
+
+    /// The same search among the posts that a selection admits.
+    pub(crate) fn selecting(self, selection: &'a PostSelection) -> Self {
+        Self { author: self.author.or(selection.author), selection: Some(selection), ..self }
     }
 
     /// The newest `limit` results before a timestamp.
@@ -48,7 +59,9 @@ impl<'a> Scan<'a> {
             return self.respond(std::iter::empty(), limit);
         }
         let before = before.into_iter().chain(Timestamp::first_of(period.end)).min();
-        if let Some(author) = self.author.filter(|_| words.is_empty()) {
+        let has_few_items =
+            |author: &UserId| Merged::new(view, &[Source::all(Topic::By(*author))], before).nth(FEW_ITEMS).is_none();
+        if let Some(author) = self.author.filter(|author| words.is_empty() || has_few_items(author)) {
             let items = Merged::new(view, &[Source::all(Topic::By(author))], before);
             let items = items.take_while(|item| item.timestamp.hlc >= period.start);
             let passes = |item: &Item| {
@@ -67,15 +80,14 @@ impl<'a> Scan<'a> {
     /// Whether a row of Posts matches. After the scan has stopped every row does, so that the walk over them ends.
     fn passes(&self, key: &[u8], row: &[u8]) -> bool {
         let words = &self.criteria.words;
+        let is_by_author = self.author.is_none_or(|author| key.ends_with(&author.0));
         if !self.criteria.has_operators() {
-            return words.are_in(self.viewer.view.rows, key, row);
+            return is_by_author && words.are_in(self.viewer.view.rows, key, row);
         }
         if self.stopped_at.get().is_some() {
             return true;
         }
-        if self.author.is_some_and(|author| !key.ends_with(&author.0))
-            || !(words.is_empty() || words.are_in(self.viewer.view.rows, key, row))
-        {
+        if !is_by_author || !(words.is_empty() || words.are_in(self.viewer.view.rows, key, row)) {
             return false;
         }
         let Some(((at, author), post)) = keys::parse_listed(key).zip(PostRow::decode(row)) else { return false };
@@ -96,8 +108,8 @@ impl<'a> Scan<'a> {
         let viewer = self.viewer;
         let items = items.take_while(|item| Some(item.timestamp.hlc) > self.stopped_at.get());
         let items = items.filter(|item| viewer.may_know_item(item));
-        let mut response =
-            timelines::newest_of(&mut Reader::new(viewer, Filter::Search), items, viewer.view.upto.clone(), limit);
+        let reader = &mut Reader::new(viewer, Filter::Search).selecting(self.selection);
+        let mut response = timelines::newest_of(reader, items, viewer.view.upto.clone(), limit);
         if let (QueryResponse::Posts { posts, more, .. }, Some(upto)) = (&mut response, self.stopped_at.get())
             && posts.len() < to_usize(limit)
         {

@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, VecDeque};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Table, Walk};
 use crate::social::tables::item::Item;
+use crate::social::tables::scan::Direction;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use gaggle_base::time::Hlc;
@@ -43,25 +44,51 @@ impl Source {
     /// The table, and how the keys of the list begin.
     pub fn place(&self) -> (Table, Vec<u8>) {
         match &self.topic {
-            Some(topic @ Topic::Local) => (Table::Meta, topic.key()),
             Some(topic) => (Table::Topics, topic.key()),
             None => (Table::Posts, Vec::new()),
         }
     }
 
-    /// The rows of the list before a timestamp.
-    fn range(&self, before: Option<Timestamp>) -> Range {
+    /// The rows of the list from one timestamp on and before another.
+    fn range(&self, from: Hlc, before: Option<Timestamp>) -> Range {
         let (table, prefix) = self.place();
-        let from = match self.after {
-            // The key of an effect continues with its author.
-            Some(after) => keys::end(&[&prefix[..], &keys::timestamp(after)].concat()),
-            None => prefix.clone(),
-        };
         let to = match before {
-            Some(before) => [&prefix[..], &keys::timestamp(before)].concat(),
+            Some(before) => keys::join([&prefix, &keys::timestamp(before)]),
             None => keys::end(&prefix),
         };
+        let from = match self.after {
+            // The key of an effect continues with its author.
+            Some(after) if after.hlc >= from => keys::end(&keys::join([&prefix, &keys::timestamp(after)])),
+            _ if from == Hlc::ZERO => prefix,
+            _ => keys::join([&prefix, &keys::timestamp_of(from)]),
+        };
         Range { table, from, to }
+    }
+}
+
+/// The part of a timeline that a page reads, and from which end.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Stretch {
+    pub(crate) direction: Direction,
+    /// The inclusive lower bound.
+    pub(crate) from: Hlc,
+    /// The exclusive upper bound.
+    pub(crate) before: Option<Timestamp>,
+}
+
+impl Stretch {
+    /// The items before a timestamp, the newest first.
+    pub(crate) fn newest(before: Option<Timestamp>) -> Self {
+        Self { direction: Direction::Descending, from: Hlc::ZERO, before }
+    }
+
+    /// The items from a timestamp on, the oldest first.
+    pub(crate) fn rising(from: Hlc) -> Self {
+        Self { direction: Direction::Ascending, from, before: None }
+    }
+
+    pub(crate) fn contains(&self, at: Timestamp) -> bool {
+        at.hlc >= self.from && self.before.is_none_or(|before| at < before)
     }
 }
 
@@ -78,13 +105,6 @@ impl Range {
     }
 }
 
-/// Which items come first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Order {
-    Newest,
-    Oldest,
-}
-
 /// One list, read ahead in growing steps.
 struct Run {
     ready: VecDeque<Item>,
@@ -98,10 +118,11 @@ impl Run {
         Self { ready: VecDeque::new(), rest: Some(range).filter(|range| !range.is_empty()), step: READ_AHEAD }
     }
 
-    /// A list before a timestamp. That of an author begins with what the cache has.
-    fn newest(view: View<'_>, source: &Source, before: Option<Timestamp>) -> Self {
-        let (Some(memo), Some(Topic::By(author)), None) = (view.memo, &source.topic, before) else {
-            return Self::new(source.range(before));
+    /// A stretch of a list. The top of an author's list comes from the cache.
+    fn open(view: View<'_>, source: &Source, Stretch { direction, from, before }: Stretch) -> Self {
+        let is_top = direction == Direction::Descending && before.is_none();
+        let (Some(memo), Some(Topic::By(author))) = (view.memo.filter(|_| is_top), &source.topic) else {
+            return Self::new(source.range(from, before));
         };
         let mut newest: Vec<Item> = memo.get(view.rows, *author, |rows| {
             let list = Topic::By(*author).key();
@@ -112,13 +133,16 @@ impl Run {
             });
             newest
         });
-        newest.retain(|item| source.after < Some(item.timestamp));
-        let rest = newest.get(CACHED - 1).map(|last| source.range(Some(last.timestamp)));
+        newest.retain(|item| source.after < Some(item.timestamp) && item.timestamp.hlc >= from);
+        let rest = newest
+            .get(CACHED - 1)
+            .map(|last| source.range(from, Some(last.timestamp)))
+            .filter(|range| !range.is_empty());
         newest.retain(|item| view.sees(item.timestamp, &item.entries));
         Self { ready: newest.into(), rest, step: READ_AHEAD }
     }
 
-    fn pop(&mut self, view: View<'_>, order: Order, test: Option<RowTest<'_>>) -> Option<Item> {
+    fn pop(&mut self, view: View<'_>, order: Direction, test: Option<RowTest<'_>>) -> Option<Item> {
         if let Some(range) = self.rest.take_if(|_| self.ready.is_empty()) {
             let Range { table, from, to } = &range;
             let mut last = Vec::new();
@@ -135,26 +159,32 @@ impl Run {
                 Walk::On
             };
             match order {
-                Order::Newest => view.rows.descend(*table, from, to, visit),
-                Order::Oldest => view.rows.ascend(*table, from, to, visit),
+                Direction::Descending => view.rows.descend(*table, from, to, visit),
+                Direction::Ascending => view.rows.ascend(*table, from, to, visit),
             }
             self.step = (self.step * 2).min(READ_AHEAD_MAX);
             self.rest = match order {
                 // Without a full step there is nothing after it.
                 _ if last.is_empty() => None,
-                Order::Newest => Some(Range { to: last, ..range }),
-                Order::Oldest => Some(Range { from: keys::after(&last), ..range }),
+                Direction::Descending => Some(Range { to: last, ..range }),
+                Direction::Ascending => Some(Range { from: keys::after(&last), ..range }),
             };
         }
         self.ready.pop_front()
     }
 }
 
+/// Where a merge gets the items of one list.
+enum Supply<'a> {
+    Rows(Run),
+    Items(Box<dyn Iterator<Item = Item> + 'a>),
+}
+
 /// Several lists as one.
 pub(crate) struct Merged<'a> {
     view: View<'a>,
-    order: Order,
-    runs: Vec<Run>,
+    order: Direction,
+    runs: Vec<Supply<'a>>,
     /// The next item of each list.
     next: BTreeSet<(Item, usize)>,
     /// Only rows that pass this.
@@ -162,45 +192,70 @@ pub(crate) struct Merged<'a> {
 }
 
 impl<'a> Merged<'a> {
+    /// A merge that has no lists yet.
+    pub(crate) fn empty(view: View<'a>, order: Direction, test: Option<RowTest<'a>>) -> Self {
+        Self { view, order, runs: Vec::new(), next: BTreeSet::new(), test }
+    }
+
     /// The items before a timestamp, the newest first.
     pub(crate) fn new(view: View<'a>, sources: &[Source], before: Option<Timestamp>) -> Self {
-        Self::of(view, Order::Newest, sources.iter().map(|source| Run::newest(view, source, before)), None)
+        Self::of(view, sources, Stretch::newest(before))
     }
 
     /// The posts in a range of keys whose rows pass a test, the newest first.
     pub(crate) fn matching(view: View<'a>, from: Vec<u8>, to: Vec<u8>, test: RowTest<'a>) -> Self {
-        Self::of(view, Order::Newest, std::iter::once(Run::new(Range { table: Table::Posts, from, to })), Some(test))
+        let mut merged = Self::empty(view, Direction::Descending, Some(test));
+        merged.push(Supply::Rows(Run::new(Range { table: Table::Posts, from, to })));
+        merged
     }
 
     /// The items from a timestamp on, the oldest first.
     pub(crate) fn rising(view: View<'a>, sources: &[Source], from: Hlc) -> Self {
-        let range = |source: &Source| {
-            let range = source.range(None);
-            Range { from: range.from.max([&source.place().1[..], &keys::timestamp_of(from)].concat()), ..range }
-        };
-        Self::of(view, Order::Oldest, sources.iter().map(range).map(Run::new), None)
+        Self::of(view, sources, Stretch::rising(from))
     }
 
-    fn of(view: View<'a>, order: Order, runs: impl Iterator<Item = Run>, test: Option<RowTest<'a>>) -> Self {
-        let mut merged = Self { view, order, runs: runs.collect(), next: BTreeSet::new(), test };
-        (0..merged.runs.len()).for_each(|index| merged.refill(index));
+    /// The items in a stretch.
+    pub(crate) fn of(view: View<'a>, sources: &[Source], stretch: Stretch) -> Self {
+        let mut merged = Self::empty(view, stretch.direction, None);
+        for source in sources {
+            merged.add(source, stretch);
+        }
         merged
     }
 
-    /// Adds a list to those given to [`Self::new`].
-    pub(crate) fn add(&mut self, source: &Source, before: Option<Timestamp>) {
-        self.runs.push(Run::newest(self.view, source, before));
+    /// Adds a stretch of a list. Returns its number, for [`Self::close`].
+    pub(crate) fn add(&mut self, source: &Source, stretch: Stretch) -> usize {
+        self.push(Supply::Rows(Run::open(self.view, source, stretch)));
+        self.runs.len() - 1
+    }
+
+    /// Adds items that come in the order of the merge.
+    pub(crate) fn add_items(&mut self, items: impl Iterator<Item = Item> + 'a) {
+        self.push(Supply::Items(Box::new(items)));
+    }
+
+    /// Drops the remaining items of a list.
+    pub(crate) fn close(&mut self, list: usize) {
+        self.next.retain(|(_, index)| *index != list);
+    }
+
+    fn push(&mut self, supply: Supply<'a>) {
+        self.runs.push(supply);
         self.refill(self.runs.len() - 1);
     }
 
     fn refill(&mut self, index: usize) {
-        self.next.extend(self.runs[index].pop(self.view, self.order, self.test).map(|item| (item, index)));
+        let item = match &mut self.runs[index] {
+            Supply::Rows(run) => run.pop(self.view, self.order, self.test),
+            Supply::Items(items) => items.next(),
+        };
+        self.next.extend(item.map(|item| (item, index)));
     }
 
     fn pop(&mut self) -> Option<Item> {
         let next = match self.order {
-            Order::Newest => self.next.pop_last(),
-            Order::Oldest => self.next.pop_first(),
+            Direction::Descending => self.next.pop_last(),
+            Direction::Ascending => self.next.pop_first(),
         };
         next.map(|(item, index)| {
             self.refill(index);
@@ -211,8 +266,8 @@ impl<'a> Merged<'a> {
     /// The next item.
     pub(crate) fn peek(&self) -> Option<&Item> {
         let next = match self.order {
-            Order::Newest => self.next.last(),
-            Order::Oldest => self.next.first(),
+            Direction::Descending => self.next.last(),
+            Direction::Ascending => self.next.first(),
         };
         next.map(|(item, _)| item)
     }

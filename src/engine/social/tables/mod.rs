@@ -8,6 +8,7 @@ pub(crate) mod boosts;
 pub(crate) mod by_time;
 pub mod calendar;
 pub(crate) mod cards;
+pub(crate) mod class_lists;
 pub(crate) mod derived;
 pub(crate) mod exclusions;
 pub mod files;

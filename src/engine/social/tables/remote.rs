@@ -20,10 +20,20 @@ use gaggle_protocol::model::remote::{
     Body, Federated, FederatedView, RemoteActor, RemoteContent, RemoteProfile, RemoteState,
 };
 use gaggle_protocol::model::tagged;
+use gaggle_protocol::model::users::preferences::WebVisibility;
 
 /// The last stored value of a record.
 pub(crate) fn value(rows: &dyn Rows, owner: UserId, collection: Collection, key: &RecordKey) -> Value {
     records::last(rows, owner, collection, key).map_or(Value::Off, |(_, row)| row.record.value)
+}
+
+/// What an account shows to anonymous clients.
+pub(crate) fn web_visibility(rows: &dyn Rows, user: UserId) -> WebVisibility {
+    // Few accounts have chosen, and the inverse index has those on one page.
+    if !records::is_on(rows, user, Collection::WebVisibility, &RecordKey::Own) {
+        return WebVisibility::default();
+    }
+    WebVisibility::of(value(rows, user, Collection::WebVisibility, &RecordKey::Own))
 }
 
 /// Whether new posts leave the site.

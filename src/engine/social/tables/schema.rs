@@ -222,7 +222,7 @@ impl payload::Payload for Payload {
         if effect.kind != Kind::Post || old.is_some() {
             derived::withdraw(rows, effect);
         }
-        derived::shortcuts::withdraw(rows, effect, old);
+        derived::shortcuts::withdraw(rows, effect);
         if effect.kind == Kind::Register {
             names::unindex(rows, effect.user);
         }
@@ -248,7 +248,7 @@ impl payload::Payload for Payload {
             Kind::Post | Kind::Trim | Kind::Revision => {}
         }
         derived::cards::update(rows, effect, new.map(|(_, payload)| payload));
-        derived::shortcuts::add(rows, effect, new);
+        derived::shortcuts::add(rows, effect, new.map(|(_, payload)| payload));
         derived::add(rows, effect);
     }
 
@@ -261,6 +261,12 @@ impl payload::Payload for Payload {
         backdated::index(rows, old, new);
         posts::index_aliases(rows, old.0, new.0);
         posts::index_revisions(rows, request, old.1, new.1);
+        // An edit that adds a mention has a position of its own in the inbox.
+        if let Some(first) = new.0.first()
+            && old.1.iter().chain(new.1).any(|known| known.change.notifies.is_some())
+        {
+            derived::refresh_post(rows, request.0, first.timestamp());
+        }
     }
 
     fn is_index_due(rows: &dyn Rows, entries: u64) -> bool {

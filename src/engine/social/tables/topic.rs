@@ -59,8 +59,6 @@ pub enum Topic {
     Orphans(UserId),
     /// Each time a remote post was hidden because its server did not find it.
     Missing,
-    /// The unrestricted posts of this site. Unlike the others, this list is among the derived rows in Meta.
-    Local,
 }
 
 impl Topic {
@@ -91,7 +89,6 @@ impl Topic {
             Self::Uri(hash) => keys::join([&[101], &hash.0]),
             Self::Orphans(hash) => keys::join([&[108], &hash.0]),
             Self::Missing => vec![109],
-            Self::Local => b"xl".to_vec(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The lists of a home timeline.
+//! The lists of a home timeline, and of a list's timeline.
 //!
 //! A page needs only the authors who posted after its oldest post. With a cache, which knows how recently each author
 //! has posted, the other authors' lists stay closed and their follows unchecked.
@@ -11,16 +11,25 @@
 #[cfg(test)]
 mod tests;
 
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
 use crate::replica::keys::Timestamp;
 use crate::replica::rows::Table;
+use crate::social::tables::class_lists::{Classes, KeyTest, Part};
+use crate::social::tables::derived::classes::{Class, Form, short_id};
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::lists::Source;
 use crate::social::tables::topic::{IMPORTED, Topic};
 use crate::social::tables::{backdated, newest, spellings};
-use crate::social::viewer::{Filter, Follows, Viewer};
+use crate::social::viewer::{Filter, Follows, Interests, Viewer};
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::posts::post::Visibility;
 use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::requests::response::PostDetails;
 
 use super::sources::{Author, Sources};
 
@@ -38,7 +47,7 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
     let author = |(index, (id, requested)): (usize, &(UserId, Timestamp))| {
         let newest = bound(*id);
         let has_posts = if has_history || adds_imported { newest > Hlc::ZERO } else { newest >= requested.hlc };
-        has_posts.then_some(Author { newest, index })
+        has_posts.then_some(Author { newest, index, user: *id })
     };
     let authors = followed.iter().enumerate().filter_map(author).collect();
     let open = move |index: usize| {
@@ -57,5 +66,56 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
         Some(topics.map(move |topic| Source { topic: Some(topic), after: Some(since) }))
     });
     let lists = std::iter::once(Source::all(Topic::By(user))).chain(tags.flatten()).collect();
-    Sources { lists, authors, open: Box::new(open) }
+    Sources { lists, parts: None, authors, open: Box::new(open), narrow: Box::new(narrowing(viewer, filter)) }
+}
+
+/// The lists of a list's members whose follow is in effect. A deleted list has none.
+pub(super) fn of_list<'a>(viewer: &'a Viewer<'_>, id: u64) -> Sources<'a> {
+    let preferences = &viewer.preferences;
+    let added = preferences.list(id).map(|_| preferences.ever_added(id)).unwrap_or_default();
+    let bound = newest::bounds(viewer.view);
+    let authors =
+        added.iter().enumerate().map(|(index, user)| Author { newest: bound(*user), index, user: *user }).collect();
+    let follows = Follows::new(viewer.view);
+    let open = move |index: usize| {
+        let member = added[index];
+        let is_shown =
+            preferences.is_member(id, member) && (member == viewer.user || follows.is_following(viewer.user, member));
+        Vec::from_iter(is_shown.then(|| Source::all(Topic::By(member))))
+    };
+    let narrow = Box::new(narrowing(viewer, Filter::List(id)));
+    Sources { lists: Vec::new(), parts: None, authors, open: Box::new(open), narrow }
+}
+
+/// Gives the parts of a followed author's list that lack the replies to strangers, the messages to others, and what the
+/// viewer has chosen to hide.
+fn narrowing<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> impl Fn(UserId, &Source) -> Option<Vec<Part>> + 'a {
+    let view = viewer.view;
+    let user = viewer.user;
+    let is_for_followed = LazyCell::new(move || -> KeyTest {
+        let followed = newest::follows(view, user).unwrap_or_else(|| view.accounts_on(user, Collection::Follow));
+        let known = BTreeSet::from_iter(followed.into_iter().map(|(account, _)| account).chain([user]).map(short_id));
+        Rc::new(move |_, parent| parent.first_chunk().is_none_or(|author| known.contains(author)))
+    });
+    move |author, source| {
+        Derived::open(view.rows).filter(|_| author != user)?;
+        let admits = |boosted_by| {
+            let details = PostDetails { boosted_by, ..PostDetails::default() };
+            if matches!(filter, Filter::List(_)) {
+                viewer.preferences.follow_admits(author, &details)
+            } else {
+                viewer.preferences.home_admits(author, &details)
+            }
+        };
+        if !admits(None) || Interests::new(view, user).hides(author) {
+            return Some(Vec::new());
+        }
+        let has_boosts = admits(Some(String::new()));
+        let is_wanted =
+            |class: Class| class.visibility() != Visibility::Direct && (class.form() != Form::Boost || has_boosts);
+        let part = |list| Part::of(source.clone(), list);
+        let own = part(Classes::of(view.rows, Index::Authored(author), is_wanted));
+        let addressed = part(Classes::of(view.rows, Index::Addressed(author, user), |_| true));
+        Some(vec![Part { test: Some(Rc::clone(&is_for_followed)), ..own }, addressed])
+    }
 }

@@ -5,6 +5,7 @@
 //! what is hidden.
 
 mod arrivals;
+pub(crate) mod featured_tags;
 mod home;
 mod page;
 pub(crate) mod repair_notices;
@@ -18,15 +19,16 @@ use self::sources::Sources;
 use crate::social::accounts;
 use crate::social::blocks;
 use crate::social::declaration::prelude::*;
-use crate::social::tables::derived::Derived;
+use crate::social::tables::class_lists::Part;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::Source;
 use crate::social::tables::spellings;
 use crate::social::tables::topic::Topic;
-use crate::social::viewer::{Filter, Follows, Reader, Viewer};
+use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::post_selection::{Omitted, PostOrigin, PostSelection};
 use gaggle_protocol::model::requests::query::{PostsQuery, Timeline};
 use gaggle_protocol::model::requests::response::QueryResponse;
 pub(crate) use gaggle_protocol::rejection::no_such_post;
@@ -41,10 +43,10 @@ pub(crate) fn read(viewer: &Viewer<'_>, query: &PostsQuery) -> Result<QueryRespo
     let viewer = moderator.as_ref().unwrap_or(viewer);
     let (mut sources, filter) = plan(viewer, &query.of)?;
     // Reads after a cursor, like streams, find imported and repaired posts by their replicated topics.
-    if filter == Filter::Local && query.since.is_none() && Derived::with_shortcuts(viewer.view.rows).is_some() {
-        sources = Sources::of(vec![Source::all(Topic::Local)]);
+    if query.since.is_none() {
+        sources.parts = parts(viewer, &query.of, &sources.lists, query.selection());
     }
-    let reader = &mut Reader::new(viewer, filter);
+    let reader = &mut Reader::new(viewer, filter).selecting(query.selection.as_deref());
     Ok(match (&query.since, query.after) {
         (Some(since), _) => {
             let page = page::after_cursor(reader, &sources, since, query);
@@ -69,7 +71,7 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
         Timeline::HomeWithHistory => {
             return Ok((home::sources(viewer, Filter::HomeWithHistory), Filter::HomeWithHistory));
         }
-        Timeline::List(id) => return Ok((Sources::of(list(viewer, *id)), Filter::List(*id))),
+        Timeline::List(id) => return Ok((home::of_list(viewer, *id), Filter::List(*id))),
         Timeline::Public => return Ok((Sources::of(vec![Source::POSTS]), Filter::Languages)),
         Timeline::Local => return Ok((Sources::of(vec![Source::POSTS]), Filter::Local)),
         Timeline::Remote => (Topic::Remote, Filter::Languages),
@@ -105,12 +107,24 @@ fn plan<'a>(viewer: &'a Viewer<'_>, of: &Timeline) -> Result<(Sources<'a>, Filte
     Ok((Sources::of(vec![Source::all(topic)]), filter))
 }
 
-/// The posts and boosts of a list's members whose follow is in effect. A deleted list has none.
-fn list(viewer: &Viewer<'_>, id: u64) -> Vec<Source> {
-    let follows = Follows::new(viewer.view);
-    let members = viewer.preferences.list(id).map(|_| viewer.preferences.members(id)).unwrap_or_default().into_iter();
-    let members = members.filter(|member| *member == viewer.user || follows.is_following(viewer.user, *member));
-    members.map(|member| Source::all(Topic::By(member))).collect()
+/// The parts of a timeline's lists that have all of its selected posts, if it has class lists.
+#[expect(clippy::wildcard_enum_match_arm, reason = "the other timelines are read whole")]
+fn parts(viewer: &Viewer<'_>, of: &Timeline, lists: &[Source], selection: &PostSelection) -> Option<Vec<Part>> {
+    let mut selection = selection.clone();
+    match of {
+        Timeline::By(_) => selection.omitted.push(Omitted::Boosts),
+        Timeline::Profile(_) | Timeline::Public => {}
+        Timeline::Local => selection.origin = selection.origin.or(Some(PostOrigin::Local)),
+        // Nothing else tests that a post of this timeline is remote.
+        Timeline::Remote => selection.origin = Some(PostOrigin::Remote),
+        Timeline::Hashtag(tag) => selection.all_tags.push(tag.clone()),
+        _ => return None,
+    }
+    match lists {
+        [Source { topic: Some(Topic::By(author)), .. }] if viewer.is_blocked_by(*author) => Some(Vec::new()),
+        [Source { topic: Some(Topic::By(author)), .. }] => viewer.authored_parts(*author, &selection),
+        _ => viewer.public_part(&selection).map(|part| vec![part]),
+    }
 }
 
 /// The first of these items that the viewer may read. Otherwise an error, so that a lagging host can send the client on.

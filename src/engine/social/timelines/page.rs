@@ -15,6 +15,7 @@ use super::arrivals::{Arrivals, Repaired};
 use super::sources::Sources;
 use crate::replica::log;
 use crate::social::tables::item::Item;
+use crate::social::tables::lists::Stretch;
 use crate::social::tables::view::View;
 use crate::social::timelines::repair_notices;
 use crate::social::viewer::Reader;
@@ -62,7 +63,8 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
     let view = reader.viewer.view;
     let mut scanned = 0;
     let mut last = after;
-    let items = sources.rising(view, Hlc(after.0.saturating_add(1))).take(limits::ANSWER_EFFECTS_MAX);
+    let stretch = Stretch::rising(Hlc(after.0.saturating_add(1)));
+    let items = sources.items(view, stretch, to_usize(limit)).take(limits::ANSWER_EFFECTS_MAX);
     let posts = items.filter_map(|item| {
         scanned += 1;
         last = item.timestamp.hlc;
@@ -71,11 +73,15 @@ pub(super) fn first_after(reader: &mut Reader<'_>, sources: &Sources<'_>, after:
     // Bots may take a short page for the last one, so 500 ordinary posts must always fit.
     let mut capacity =
         Capacity { bytes: limits::FRAME_BYTES_MAX - limits::ANSWER_BYTES_MAX / 2, ..Capacity::new(limit) };
-    let posts = Vec::from_iter(posts.take(capacity.posts).take_while(|post| capacity.takes(post, 0)));
+    let mut more = false;
+    let posts = Vec::from_iter(posts.take(capacity.posts).take_while(|post| {
+        more = !capacity.takes(post, 0);
+        !more
+    }));
     if scanned == limits::ANSWER_EFFECTS_MAX && posts.is_empty() {
         return QueryResponse::OnlyHidden { upto: last };
     }
-    QueryResponse::new_posts(posts, false, view.upto.clone())
+    QueryResponse::new_posts(posts, more || scanned == limits::ANSWER_EFFECTS_MAX, view.upto.clone())
 }
 
 /// The newest `limit` posts before a timestamp.
@@ -95,7 +101,8 @@ pub(super) fn newest(
         let later = later.filter(|item| !item.is_imported(view.rows));
         lower_below(view, later, &VersionVector::new(), &mut cursor);
     }
-    let items = sources.newest(view, floor.unwrap_or_default(), before).take(reader.items_max());
+    let stretch = Stretch { from: floor.unwrap_or_default(), ..Stretch::newest(before) };
+    let items = sources.items(view, stretch, to_usize(limit)).take(reader.items_max());
     newest_of(reader, items, cursor, limit)
 }
 

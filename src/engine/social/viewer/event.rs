@@ -58,7 +58,7 @@ pub(crate) struct Toggle {
 impl Toggle {
     /// A like or a follow that has been on since this item. The recipient's index has all of those together, whereas
     /// each record is on a page of its sender.
-    fn from_index(view: View<'_>, item: &Item) -> Option<Self> {
+    pub(crate) fn from_index(view: View<'_>, item: &Item) -> Option<Self> {
         let collection = Collection::of_key(&item.subject).filter(|_| item.kind == Kind::Record)?;
         let (recipient, key) = match (collection, &item.subject[1..]) {
             (Collection::Like, key) => parse_post(key).map(|post| (post.author, RecordKey::Post(post)))?,

@@ -7,7 +7,11 @@ use std::iter::successors;
 use minicbor::Decode;
 
 use super::mutes;
+use crate::replica::caching::memo::Cached;
+use crate::replica::keys;
+use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::tables::follows::Follows;
+use crate::social::tables::records::{self, RecordRow};
 use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
@@ -29,6 +33,31 @@ fn is_in_languages(details: &PostDetails, languages: &[String]) -> bool {
     let is_wanted = |code: &str| languages.iter().any(|wanted| is_in_language(code, wanted));
     let language = details.presentation.as_ref().and_then(|how| how.language.as_ref());
     languages.is_empty() || language.is_none_or(|language| is_wanted(language.as_str()))
+}
+
+/// The accounts that any stored write has added to a list.
+#[derive(Debug, Clone, PartialEq)]
+struct Added(Vec<UserId>);
+
+impl Added {
+    fn load(rows: &dyn Rows, owner: UserId, list: u64) -> Self {
+        let [first, last] = [0, u64::MAX].map(|id| records::prefix(owner, Collection::ListMember, &key(list, id)));
+        let mut accounts = Vec::new();
+        rows.ascend(Table::Settings, &first, &keys::end(&last), &mut |key, value| {
+            let member = RecordRow::parse(key, value).and_then(|(_, row)| row.record.value.get::<ListMember>());
+            accounts.extend(member.map(|member| member.account));
+            Walk::On
+        });
+        accounts.sort_unstable();
+        accounts.dedup();
+        Self(accounts)
+    }
+}
+
+impl Cached for Added {
+    fn heap_bytes(&self) -> usize {
+        size_of_val(&self.0[..])
+    }
 }
 
 /// The settings of one account.
@@ -97,8 +126,14 @@ impl<'a> Preferences<'a> {
 
     /// The members of a list, including those who have not approved the follow yet.
     pub(crate) fn members(&self, list: u64) -> Vec<UserId> {
-        let added = self.values::<ListMember>(Collection::ListMember, Some(list)).into_iter();
-        added.map(|(_, member)| member.account).filter(|account| self.is_member(list, *account)).collect()
+        self.ever_added(list).into_iter().filter(|account| self.is_member(list, *account)).collect()
+    }
+
+    /// The accounts that may be members of a list, by ascending id. This costs one seek, or none with a cache.
+    pub(crate) fn ever_added(&self, list: u64) -> Vec<UserId> {
+        let load = |rows: &dyn Rows| Added::load(rows, self.user, list);
+        let cached = self.view.memo.map(|memo| memo.get(self.view.rows, (self.user, list), load));
+        cached.unwrap_or_else(|| load(self.view.rows)).0
     }
 
     /// Whether the options of the follow of `by` admit a post that this account wrote or boosted.

@@ -9,6 +9,7 @@ use crate::social::tables::names;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::{Post, Visibility};
 use gaggle_protocol::model::record::operator_id;
+use gaggle_protocol::model::requests::post_selection::PostSelection;
 use gaggle_protocol::model::requests::response::PostView;
 
 /// What a list omits, besides what the viewer may not read.
@@ -55,13 +56,19 @@ pub(crate) struct Reader<'a> {
     renderer: Renderer<'a>,
     interests: Interests<'a>,
     filter: Filter,
+    selection: Option<&'a PostSelection>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(viewer: &'a Viewer<'a>, filter: Filter) -> Self {
         let interests = Interests::new(viewer.view, viewer.user);
         let interests = if filter == Filter::HomeWithHistory { interests.with_history() } else { interests };
-        Self { viewer, renderer: Renderer::new(viewer.view), interests, filter }
+        Self { viewer, renderer: Renderer::new(viewer.view), interests, filter, selection: None }
+    }
+
+    /// The same reader, which also omits what a selection does not admit.
+    pub(crate) fn selecting(self, selection: Option<&'a PostSelection>) -> Self {
+        Self { selection, ..self }
     }
 
     /// How many items a page may visit. A language that nobody writes must not cost a scan of all posts.
@@ -110,13 +117,23 @@ impl<'a> Reader<'a> {
         {
             return None;
         }
-        let post = self.viewer.with_marks(self.viewer.reveal(rendered)?);
+        // A reply to an unrestricted post is one for every reader, also for a visitor from whom that post is hidden.
+        if rendered.parent_restriction.is_none() && self.selection.is_some_and(|one| one.omits_as_reply(&rendered.post))
+        {
+            return None;
+        }
+        let post = self.viewer.reveal(rendered)?;
+        if self.selection.is_some_and(|selection| !selection.admits_references(&post)) {
+            return None;
+        }
+        let post = self.viewer.with_marks(post);
         (self.filter != Filter::Search || self.is_searchable(&post)).then_some(post)
     }
 
     fn accepts(&self, item: &Item, post: &PostView) -> bool {
         let details = &post.details;
         self.viewer.may_see(details)
+            && self.selection.is_none_or(|selection| selection.admits_content(post))
             && match self.filter {
                 Filter::Nothing | Filter::Boosts => true,
                 Filter::Removed => [details.user, operator_id()].contains(&self.viewer.user),

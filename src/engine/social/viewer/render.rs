@@ -16,7 +16,6 @@ use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::RecordRow;
-use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{boosts, given_id, remote};
 use gaggle_base::id::{Seq, UserId, VersionVector};
@@ -63,10 +62,7 @@ impl Viewer<'_> {
             details.quote = Some(self.reveal_quote(*quoted));
         }
 
-        post.details.boosts = self.recount_boosts(post.details.boosts, || post.post_id());
-        post.details.replies = self.recount(post.details.replies, || Topic::RepliesTo(post.post_id()));
-        let quotes = self.recount(post.details.quotes.unwrap_or(0), || Topic::QuotesOf(post.post_id()));
-        post.details.quotes = (quotes > 0).then_some(quotes);
+        self.subtract_unseen(&mut post);
         Some(post)
     }
 

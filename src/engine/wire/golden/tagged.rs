@@ -118,7 +118,7 @@ fn queries() -> Vec<Query> {
         Query::FollowedTags,
         Query::Totals,
         Query::Export(ExportCursor::default(), Scope::All),
-        Query::Conversations { before: Some(Hlc(400)), limit: 20 },
+        Query::Conversations { before: Some(Hlc(400)), limit: 20, after: None },
         Query::Conversation(conversation()),
     ]);
     queries

@@ -40,7 +40,7 @@ fn version_13_has_its_golden_bytes() {
             sample("Query.HasRequest", query(PersonalQuery::HasRequest(id.clone()))),
             sample("Query.DeletedBy", query(PersonalQuery::DeletedBy(id))),
             sample("Query.IsRevoked", query(PersonalQuery::IsRevoked(UserId([7; 16])))),
-            sample("Query.InboxPage", query(PersonalQuery::InboxPage(Some(Hlc(5)), 40))),
+            sample("Query.InboxPage", query(PersonalQuery::InboxPage(Some(Hlc(5)), 40, None))),
             sample("Value.InboxState", Value::of(&state)),
             sample("Value.InboxCheckpoint", Value::of(&InboxCheckpoint { upto: Hlc(9), held, stable: Hlc(4) })),
             sample("Value.Attempt", Value::of(&Attempt::Recovery)),

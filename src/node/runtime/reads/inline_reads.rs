@@ -76,7 +76,7 @@ impl InlineReads {
 
 /// Whether a query reads the top of a home timeline or of an inbox.
 fn is_first_page(query: &Query) -> bool {
-    query.is_home_page() || matches!(query, Query::Personal(PersonalQuery::InboxPage(None, _)))
+    query.is_home_page() || matches!(query, Query::Personal(PersonalQuery::InboxPage(None, ..)))
 }
 
 /// Whether a query usually reads one post or a few, its accounts, the owner of a token, or the state of an inbox.

@@ -156,6 +156,7 @@ pub(super) fn shown(store: &LmdbStore) -> Vec<String> {
                 before: None,
                 after: None,
                 floor: None,
+                selection: None,
             });
             for question in lists.into_iter().chain([timeline]) {
                 let request = QueryRequest::new(user, question, Readers::Everybody, store_state.vector.clone());

@@ -4,7 +4,7 @@ use minicbor::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
 use super::export::ExportCursor;
-pub use super::time_range::TimeRange;
+use super::post_selection::PostSelection;
 use super::trend::TrendKind;
 use crate::model::collection::Collection;
 use crate::model::federation::FederationQuery;
@@ -13,6 +13,7 @@ use crate::model::posts::post::{ConversationId, PostId};
 use crate::model::record::RecordKey;
 use crate::model::requests::standing_query::StandingQuery;
 use crate::model::tagged::positional;
+pub use crate::model::time_range::TimeRange;
 use crate::model::users::admin::{AccountFilter, ReportFilter};
 use crate::model::users::auto_delete::AutoDeleteQuery;
 use crate::model::users::metrics::Metric;
@@ -190,12 +191,21 @@ pub struct PostsQuery {
     /// may be empty.
     #[n(5)]
     pub floor: Option<Hlc>,
+    /// Return only the posts that meet this. Since version 18.
+    #[n(6)]
+    pub selection: Option<Box<PostSelection>>,
 }
 
 impl PostsQuery {
     /// The newest posts of a timeline.
     pub fn newest(of: Timeline, limit: u32) -> Self {
-        Self { of, limit, since: None, before: None, after: None, floor: None }
+        Self { of, limit, since: None, before: None, after: None, floor: None, selection: None }
+    }
+
+    /// The conditions that its posts must meet.
+    pub fn selection(&self) -> &PostSelection {
+        static ALL: PostSelection = PostSelection::ALL;
+        self.selection.as_deref().unwrap_or(&ALL)
     }
 }
 
@@ -420,6 +430,9 @@ pub enum Query {
         /// The maximum number to return.
         #[n(1)]
         limit: u32,
+        /// Return the ones that directly follow this position, instead of the newest. Since version 18.
+        #[n(2)]
+        after: Option<Hlc>,
     },
     /// One of the caller's conversations.
     #[n(17)]
@@ -533,7 +546,7 @@ impl Query {
 
     /// The caller's most recent conversations.
     pub fn conversations(limit: u32) -> Self {
-        Self::Conversations { before: None, limit }
+        Self::Conversations { before: None, limit, after: None }
     }
 
     /// The first page of a list of accounts.

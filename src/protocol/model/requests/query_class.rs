@@ -18,7 +18,7 @@ impl Query {
 
     /// Whether its response has the state of an inbox.
     pub fn opens_inbox(&self) -> bool {
-        matches!(self, Self::Personal(PersonalQuery::Inbox(_) | PersonalQuery::InboxPage(None, _)))
+        matches!(self, Self::Personal(PersonalQuery::Inbox(_) | PersonalQuery::InboxPage(None, ..)))
     }
 
     /// Whether it reads a single post by its id.
@@ -36,12 +36,13 @@ impl Query {
             Self::Conversations { .. } | Self::MediaUsage(_) => true,
             Self::Trends { .. } | Self::Suggestions(_) | Self::Activity(_) => true,
             Self::RelatedByTime(..) | Self::Directory { .. } => true,
-            Self::Personal(PersonalQuery::InboxPage(before, _)) => before.is_some(),
+            Self::Personal(PersonalQuery::InboxPage(before, ..)) => before.is_some(),
             Self::Personal(query) => {
                 matches!(
                     query,
                     PersonalQuery::FollowedMatches(_)
-                        | PersonalQuery::ListMembers(_)
+                        | PersonalQuery::ListMembers(..)
+                        | PersonalQuery::FeaturedTagUses(_)
                         | PersonalQuery::FilteredNotifications
                         | PersonalQuery::DeletedBy(_)
                 )

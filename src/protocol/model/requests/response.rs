@@ -1,7 +1,5 @@
 //! What queries return and what streams deliver.
 
-mod notification_kind;
-
 use minicbor::{Decode, Encode};
 
 use super::accounts::Accounts;
@@ -21,12 +19,12 @@ use crate::model::text::{Format, Markup, NO_TEXT, Part, Syntax, Written};
 use crate::model::users::account::{Device, Profile, Relationship};
 use crate::model::users::admin::Warning;
 use crate::model::users::inbox::InboxState;
+pub use crate::model::users::notification_kind::NotificationKind;
 use crate::model::users::personal::Annotations;
 use crate::model::users::site_notice::NoticeView;
 use crate::order::Timestamp;
 use gaggle_base::id::{PostText, PublicKey, RequestId, Seq, UserId, UserName, VersionVector};
 use gaggle_base::time::{Hlc, Wall};
-pub use notification_kind::NotificationKind;
 
 /// A post, or a boost of one, as a viewer gets it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -346,6 +344,12 @@ pub struct Notification {
     /// Its date, if that differs from the time in its timestamp.
     #[n(150)]
     pub date: Option<Wall>,
+    /// A sample of the further notifications in its group, without their post. It includes the newest and the oldest.
+    #[n(5)]
+    pub further: Option<Vec<Self>>,
+    /// The number of those that the sample omits.
+    #[n(4)]
+    pub omitted: Option<u32>,
 }
 
 impl Notification {
@@ -505,13 +509,13 @@ pub enum QueryResponse {
     /// Notifications.
     #[n(4)]
     Notifications {
-        /// The notifications, the newest first.
+        /// The notifications, the newest first unless a selection asks for the oldest.
         #[n(0)]
         found: Vec<Notification>,
         /// The entries that the response reflects. A stream continues from here.
         #[n(1)]
         cursor: VersionVector,
-        /// If the scan reached its limit, the `before` with which to continue.
+        /// If the scan or the response reached its limit, the position beyond which to continue.
         #[n(2)]
         next: Option<Hlc>,
         /// The state of the inbox, with the first page for an app.

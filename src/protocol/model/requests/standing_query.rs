@@ -2,9 +2,9 @@
 
 use minicbor::{Decode, Encode};
 
-use super::time_range::TimeRange;
 use crate::model::federation::Object;
 use crate::model::record::Value;
+use crate::model::time_range::TimeRange;
 use crate::model::users::standing::Severance;
 use gaggle_base::id::UserId;
 

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::posts::post::PostId;
 use crate::model::posts::post::Visibility;
+use crate::model::time_range::TimeRange;
+use crate::model::users::inbox_selection::InboxSelection;
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 
@@ -245,9 +247,10 @@ pub struct RequestDecision {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
 pub enum PersonalQuery {
-    /// The names of the members of one of the caller's lists, as a value.
+    /// The names of the members of one of the caller's lists, as a value. Since version 18, a range selects a page
+    /// of them by their ids.
     #[n(0)]
-    ListMembers(#[n(0)] u64),
+    ListMembers(#[n(0)] u64, #[n(1)] Option<TimeRange>),
     /// The ids of the caller's lists that have an account, as a value.
     #[n(1)]
     ListsWith(#[n(0)] UserId),
@@ -280,9 +283,9 @@ pub enum PersonalQuery {
     #[n(253)]
     IsRevoked(#[n(0)] UserId),
     /// Up to so many of the caller's notifications before a position, without the late ones that have yet to move.
-    /// The first page also has the state.
+    /// The first page also has the state. A selection needs version 18.
     #[n(254)]
-    InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32),
+    InboxPage(#[n(0)] Option<Hlc>, #[n(1)] u32, #[n(2)] Option<Box<InboxSelection>>),
     /// When the request with this id was stored for the caller or the operators, as a value. Only for gateways.
     #[n(255)]
     RequestDate(#[n(0)] RequestId),
@@ -292,6 +295,24 @@ pub enum PersonalQuery {
     /// The accounts that the caller follows and that match a search.
     #[n(7)]
     FollowedMatches(#[n(0)] String),
+    /// How an account has used each hashtag that it features, as a value. Since version 18.
+    #[n(8)]
+    FeaturedTagUses(#[n(0)] String),
+}
+
+/// An account's public and unlisted posts with a hashtag, as far as the reader may see them.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct TagUse {
+    /// The hashtag.
+    #[n(0)]
+    pub name: String,
+    /// The number of those posts.
+    #[n(1)]
+    pub posts: u32,
+    /// When the last one was written.
+    #[n(2)]
+    pub last: Option<Wall>,
 }
 
 impl PersonalQuery {

@@ -359,9 +359,11 @@ impl World {
             Step::Checkpoint(state) => {
                 RequestBody::Perform { id, command: Action::CheckpointInbox(state.stable).into(), ack: None }
             }
-            Step::Top | Step::Page(_) => {
-                RequestBody::Query(Query::Personal(PersonalQuery::InboxPage(None, limits::ANSWER_NOTIFICATIONS_MAX)))
-            }
+            Step::Top | Step::Page(_) => RequestBody::Query(Query::Personal(PersonalQuery::InboxPage(
+                None,
+                limits::ANSWER_NOTIFICATIONS_MAX,
+                None,
+            ))),
         }
     }
 

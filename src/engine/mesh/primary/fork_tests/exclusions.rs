@@ -285,7 +285,7 @@ fn a_message_without_its_tree_does_not_hide_its_conversation() {
     ours.pad_to(&theirs);
     theirs.run(ANN, post(Visibility::Direct, "@bob @eve third"));
     ours.copy_log(&theirs);
-    let response = ours.query(UserId::of(&EVE), Query::Conversations { before: None, limit: 5 });
+    let response = ours.query(UserId::of(&EVE), Query::Conversations { before: None, limit: 5, after: None });
     let Ok(QueryResponse::Conversations { found, .. }) = response else { panic!() };
     assert_eq!(Vec::from_iter(found.iter().map(|one| one.last.post_id())), [first]);
 }

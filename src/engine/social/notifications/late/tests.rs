@@ -50,7 +50,7 @@ fn mentions(host: &Host, query: Query) -> Vec<String> {
 }
 
 fn app_page(host: &Host) -> Vec<String> {
-    mentions(host, Query::Personal(PersonalQuery::InboxPage(None, 40)))
+    mentions(host, Query::Personal(PersonalQuery::InboxPage(None, 40, None)))
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn a_checkpoint_moves_the_late_items_of_its_own_commit() {
 #[test]
 fn the_first_page_says_whether_it_needs_a_checkpoint() {
     let needs_checkpoint = |host: &Host, before, stable| {
-        let query = Query::Personal(PersonalQuery::InboxPage(before, 40));
+        let query = Query::Personal(PersonalQuery::InboxPage(before, 40, None));
         let request = QueryRequest::new(UserId::of(&key(ANN)), query, Readers::Everybody, host.store_state().vector);
         let page = QueryRequest { stable, ..request }.evaluate(&host.rows);
         let Ok(QueryResponse::Notifications { inbox, .. }) = page else { panic!("{page:?}") };

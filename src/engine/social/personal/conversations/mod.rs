@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use crate::replica::keys::{self, Timestamp};
 use crate::social::declaration::prelude::*;
 use crate::social::tables::derived::{Derived, Index};
-use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::lists::{Merged, Source, Stretch};
 use crate::social::tables::topic::Topic;
 use crate::social::viewer::{Filter, Reader, Viewer};
 use gaggle_base::convert::to_usize;
@@ -42,20 +42,24 @@ const ROWS_PER_CONVERSATION: usize = 16;
 /// An unread message is searched for behind so many that a filter hides.
 const HIDDEN_MESSAGES_MAX: usize = 100;
 
-/// The viewer's conversations whose position is before a timestamp, the most recent first.
-pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> QueryResponse {
+/// The viewer's conversations whose position is before a timestamp, the most recent first. With `after`, they are
+/// the ones that directly follow that position.
+pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, after: Option<Hlc>, limit: u32) -> QueryResponse {
     let mut reader = Reader::new(viewer, Filter::Messages);
     let limit = to_usize(limit.min(limits::ANSWER_NOTIFICATIONS_MAX));
     let mut seen = BTreeSet::new();
-    let mut found = Vec::new();
-    let is_on_page = |one: &Conversation| before.is_none_or(|before| one.position() < before);
+    let mut found = Vec::<Conversation>::new();
+    let is_on_page =
+        |one: &Conversation| before.is_none_or(|before| one.position() < before) && Some(one.position()) > after;
     let derived = Derived::open(viewer.view.rows);
     let mut all = derived.map(|derived| derived.ids(Index::Conversations(viewer.user)));
     let mut ids = Vec::new();
-    let messages =
-        Merged::new(viewer.view, &[Source::all(Topic::Direct(viewer.user))], before.and_then(Timestamp::first_of));
+    let stretch = after.map_or(Stretch::newest(None), |after| Stretch::rising(Hlc(after.0.saturating_add(1))));
+    let stretch = Stretch { before: before.and_then(Timestamp::first_of), ..stretch };
+    let messages = Merged::of(viewer.view, &[Source::all(Topic::Direct(viewer.user))], stretch);
     for (scanned, item) in (1..).zip(messages) {
-        if found.len() == limit {
+        // Upwards, a conversation is found at its first message, and has its place only once the scan has passed its last.
+        if found.iter().filter(|one| after.is_none() || one.position() < item.timestamp.hlc).count() >= limit {
             break;
         }
         // The order is that of the last messages that the viewer sees.
@@ -66,7 +70,7 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
         };
         let id = id.filter(|id| !seen.contains(id) && (is_notice || reader.has(&item)) && seen.insert(*id));
         found.extend(id.and_then(|id| load(&mut reader, id)).filter(is_on_page));
-        if scanned == limits::ANSWER_EFFECTS_MAX {
+        if scanned == limits::ANSWER_EFFECTS_MAX && after.is_none() {
             return QueryResponse::Conversations { found, next: Some(item.timestamp.hlc) };
         }
         // With few but long conversations, loading all of them is cheaper than scanning on.
@@ -75,13 +79,16 @@ pub(crate) fn list(viewer: &Viewer<'_>, before: Option<Hlc>, limit: u32) -> Quer
             Some(None) => {
                 let others = ids.into_iter().filter(|id| !seen.contains(id));
                 found.extend(others.filter_map(|id| load(&mut reader, id)).filter(is_on_page));
-                found.sort_by_key(|one| Reverse(one.position()));
-                found.truncate(limit);
                 break;
             }
             None => {}
         }
     }
+    found.sort_by_key(|one| Reverse(one.position()));
+    if after.is_some() {
+        found.drain(..found.len().saturating_sub(limit));
+    }
+    found.truncate(limit);
     QueryResponse::Conversations { found, next: None }
 }
 

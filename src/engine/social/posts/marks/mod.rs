@@ -4,7 +4,9 @@
 mod tests;
 
 use crate::social::declaration::prelude::*;
-use crate::social::tables::boosts;
+use crate::social::tables::{boosts, remote};
+use gaggle_protocol::model::posts::post::Visibility;
+use gaggle_protocol::model::users::preferences::WebVisibility;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Like, Post, Toggle, Owner(ANY), Public, WithOwner)
@@ -38,7 +40,22 @@ fn count(keys: &mut Keys, write: LastWrite<'_>, count: Count) {
     let (key @ RecordKey::Post(post), Value::On) = (&write.record.key, &write.record.value) else { return };
     let listed = Index::Owners(write.record.collection, key).dated(write.since().hlc, write.owner);
     let is_hidden = write.is_hidden();
-    let is_restricted = || count == Count::Boosts && boosts::is_restricted(write.rows, write.owner, key);
-    keys.push_unless([Index::Post(post).count(count)], || is_hidden || is_restricted());
+    let is_boost = count == Count::Boosts;
+    let chosen = is_boost.then(|| boosts::visibility(write.rows, write.owner, key)).flatten();
+    let is_excluded = is_hidden || chosen.is_some_and(Visibility::is_restricted);
+    keys.push_unless([Index::Post(post).count(count)], || is_excluded);
     keys.push_unless([listed], || is_hidden);
+    if is_boost && !is_excluded {
+        let veiled = veiled_count(remote::web_visibility(write.rows, write.owner), chosen);
+        keys.actual.extend(veiled.map(|count| Index::Post(post).count(count)));
+    }
+}
+
+/// The count of the boosts that are hidden from visitors, if a boost with this visibility of its own belongs to one.
+fn veiled_count(shown: WebVisibility, chosen: Option<Visibility>) -> Option<Count> {
+    match (shown, chosen) {
+        (WebVisibility::None, _) | (WebVisibility::Public, Some(Visibility::Unlisted)) => Some(Count::VeiledBoosts),
+        (WebVisibility::Public, None) => Some(Count::VeiledBoostsIfUnlisted),
+        (WebVisibility::Public | WebVisibility::Unlisted, _) => None,
+    }
 }

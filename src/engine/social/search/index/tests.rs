@@ -71,6 +71,7 @@ fn assert_finds_all(host: &Host) {
                 before: Some(middle.timestamp),
                 after: None,
                 floor: None,
+                selection: None,
             });
             let page = |host: &Host| answer(&host.rows, &host.store_state().vector, &(user(1), page.clone()));
             assert_eq!(page(host), page(&plain), "{word}");

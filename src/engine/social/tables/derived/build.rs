@@ -47,7 +47,7 @@ pub fn build_progress(rows: &dyn Rows) -> Option<String> {
         },
         State::Ready if lacks_shortcuts(rows) => match shortcuts::position(rows) {
             Some(Position::Accounts(key)) => format!("{} % of the lists of accounts", percent(&key)),
-            Some(Position::Posts(_) | Position::End) | None => "the local timeline".to_owned(),
+            Some(Position::End) | None => "the lists of accounts".to_owned(),
         },
         State::Ready => format!("{} % of the account cards", percent(&cards::position(rows)?)),
     })

@@ -4,7 +4,7 @@ use crate::replica::keys;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::post::PostId;
 use gaggle_protocol::model::record::{RecordKey, key_of};
 use gaggle_protocol::model::requests::trend::TrendKind;
 
@@ -24,6 +24,9 @@ const RANKING: u8 = 12;
 pub(super) const NEWEST: u8 = 20;
 /// Longer terms are truncated, which can only cause false matches.
 const TERM_BYTES_MAX: usize = 32;
+
+/// Identifies a hashtag or a link in a key.
+pub(crate) type NameHash = [u8; 8];
 
 /// What is counted about a post, an account, a collection or a week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +48,19 @@ pub(crate) enum Count {
     /// Records that are not deleted.
     Live,
     Tombstones,
+    /// Of the public and unlisted posts, those for members only.
+    MembersPosts,
+    /// Of the others, the unlisted ones.
+    UnlistedPosts,
+    /// Of the replies and quotes, those for members only.
+    MembersReplies,
+    MembersQuotes,
+    /// Of the other replies and quotes, and of the boosts, those that their accounts hide from visitors.
+    VeiledReplies,
+    VeiledQuotes,
+    VeiledBoosts,
+    /// The further boosts that their accounts hide from visitors if the post is unlisted.
+    VeiledBoostsIfUnlisted,
 }
 
 /// A range of derived keys. Each variant says what follows its prefix; *dated* means a timestamp and an id.
@@ -64,10 +80,22 @@ pub(crate) enum Index<'a> {
     WeeklyPosts(UserId),
     /// The number of an author's followers-only posts that name a recipient.
     AddressedCount(UserId, UserId),
-    /// Those posts, dated.
+    /// An account's posts and boosts: the class and the position. This and the next six are [class lists](super::classes).
+    Authored(UserId),
+    /// Its posts with a hashtag.
+    AuthoredTag(UserId, NameHash),
+    /// Its posts that a recipient gets only because they name that recipient.
     Addressed(UserId, UserId),
-    /// The first post of each run of an author's posts with this visibility or a narrower one, dated.
-    Runs(UserId, Visibility),
+    /// The items of an inbox, except likes.
+    Received(UserId),
+    /// All public posts.
+    Public,
+    /// Those with a hashtag.
+    Tagged(NameHash),
+    /// Those with a first link.
+    Linked(NameHash),
+    /// The numbers of an account's unrestricted posts with a hashtag: their class.
+    TagUses(UserId, NameHash),
     /// An account's conversations: their ids.
     Conversations(UserId),
     /// An owner's follows in effect, mutes, blocks or devices, dated.
@@ -142,7 +170,13 @@ impl Index<'_> {
             Self::WeeklyPosts(user) => account(user, 2, &[]),
             Self::AddressedCount(user, recipient) => account(user, 3, &recipient.0),
             Self::Addressed(user, recipient) => account(user, 4, &recipient.0),
-            Self::Runs(user, visibility) => account(user, 5, &[u8::from(visibility == Visibility::Direct)]),
+            Self::Authored(user) => account(user, 5, &[]),
+            Self::AuthoredTag(user, tag) => account(user, 12, &tag),
+            Self::TagUses(user, tag) => account(user, 13, &tag),
+            Self::Received(user) => account(user, 14, &[]),
+            Self::Public => site(21, &[]),
+            Self::Tagged(tag) => site(22, &tag),
+            Self::Linked(link) => site(23, &link),
             Self::Conversations(user) => account(user, 6, &[]),
             Self::Keys(user, collection) => account(user, KEYS, &[collection as u8]),
             Self::FollowRequests(user) => account(user, 8, &[]),

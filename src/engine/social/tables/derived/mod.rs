@@ -15,6 +15,7 @@
 
 mod build;
 pub(super) mod cards;
+pub(crate) mod classes;
 mod index;
 mod read;
 mod rules;
@@ -36,4 +37,4 @@ pub(crate) use rules::{CountRule, Counted, Keys, LastWrite};
 #[cfg(test)]
 pub(crate) use state::STATE_KEY;
 pub(crate) use trending::trend_names;
-pub(super) use update::{add, withdraw};
+pub(super) use update::{add, refresh_post, withdraw};

@@ -2,27 +2,30 @@
 //!
 //! The rules see every stored row. `social::counts` states the same rules for counts as scans.
 
+use super::classes::{self, ADDRESSING, Class, Classified, QUOTING, Range};
 use super::index::{Count, Index, account_in, day_of, name_in, parse_post, week_of};
 use super::source::{Source, Span};
 use super::trending::{RankedPost, trend_names};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
-use crate::replica::rows::{Rows, Table, Walk};
+use crate::replica::rows::{Rows, Table};
 use crate::social::tables::exclusions;
-use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::tables::policy::{Declared, Flag, Writers};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records::{self};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
+use crate::social::tables::{boosts, remote};
 use gaggle_base::id::UserId;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
-use gaggle_protocol::model::posts::post::{Post, PostId, Visibility};
+use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::tagged;
 use gaggle_protocol::model::text::{stored_fold, terms};
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 /// Adds the keys that a record contributes.
 pub(crate) type CountRule = fn(&mut Keys, LastWrite<'_>);
@@ -58,7 +61,7 @@ impl LastWrite<'_> {
 pub(crate) struct Keys {
     /// What it contributes unless other rows interfere. This depends only on the source's own rows.
     pub(crate) usual: Vec<Vec<u8>>,
-    /// What it contributes, given suspensions, removals, blocks, locks and its author's previous post.
+    /// What it contributes, given suspensions, removals, blocks, locks and what its account hides from visitors.
     pub(crate) actual: Vec<Vec<u8>>,
     /// The source, if it is a post that may trend.
     pub(super) ranked: Option<RankedPost>,
@@ -116,39 +119,65 @@ impl Keys {
         if let Some(parent) = &post.reply_to {
             self.push(Index::Replies(parent).key(&[&author.0[..], &keys::timestamp(at)].concat()));
         }
+        let classified = Classified::of(author, at, post);
+        self.push_unless(classified.authored_keys(author, post), || false);
+        self.add_to_inboxes(rows, author, &classified.position, post);
         let Some(restriction) = &post.extension.restriction else {
-            return self.add_unrestricted(rows, author, at, post);
+            return self.add_unrestricted(rows, author, at, post, &classified);
         };
-        let previous = previous_restriction(rows, author, at);
-        let run = |visibility| Index::Runs(author, visibility).dated(at.hlc, author);
-        self.actual.extend(previous.is_none().then(|| run(Visibility::Private)));
         if let Some(conversation) = restriction.conversation(author) {
-            self.actual.extend((previous != Some(Visibility::Direct)).then(|| run(Visibility::Direct)));
             for user in restriction.recipients.iter().chain([&author]) {
                 self.push(Index::Conversations(*user).key(&conversation.0.0));
             }
         } else {
             let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
-            let is_removed = records::has_owner(rows, Collection::Remove, &id);
-            self.push_unless([Index::Account(author).count(Count::PrivatePosts)], || is_removed);
-            for user in &restriction.recipients {
-                self.push_unless([Index::AddressedCount(author, *user).key(&[])], || is_removed);
-                self.push(Index::Addressed(author, *user).dated(at.hlc, author));
-            }
+            let addressed = restriction.recipients.iter().map(|user| Index::AddressedCount(author, *user).key(&[]));
+            let counts = addressed.chain([Index::Account(author).count(Count::PrivatePosts)]);
+            self.push_unless(counts, || records::has_owner(rows, Collection::Remove, &id));
         }
     }
 
-    fn add_unrestricted(&mut self, rows: &dyn Rows, author: UserId, at: Timestamp, post: &PostRow<'_>) {
+    /// Adds a post to the class lists of the inboxes that have it, or one of its edits.
+    fn add_to_inboxes(&mut self, rows: &dyn Rows, author: UserId, position: &[u8], post: &PostRow<'_>) {
+        let extension = &post.extension;
+        let key = |class, user, position: &[u8]| Class(class).key(Index::Received(user), position);
+        let mut addressed = BTreeSet::from_iter(post.reply_to.iter().map(|parent| parent.author));
+        addressed.remove(&author);
+        match (&extension.restriction, &extension.federated) {
+            (Some(restriction), _) => addressed.extend(restriction.named()),
+            (None, Some(federated)) if extension.is_remote() => addressed.extend(&federated.mentions),
+            (None, _) => {}
+        }
+        addressed.into_iter().for_each(|user| self.push(key(ADDRESSING, user, position)));
+        if let Some(quoted) = extension.quote.as_ref().filter(|quoted| quoted.author != author) {
+            self.push(key(QUOTING, quoted.author, position));
+        }
+
+        let id = || PostId { author, request: post.cause.request.clone() };
+        let request = post.cause.revised.then(|| posts::request(rows, &id())).flatten();
+        for edit in request.iter().flat_map(|request| &request.revisions) {
+            let position = classes::position(edit.entry.timestamp(), author);
+            self.actual.extend(edit.change.notifies.iter().flatten().map(|user| key(ADDRESSING, *user, &position)));
+        }
+    }
+
+    fn add_unrestricted(
+        &mut self,
+        rows: &dyn Rows,
+        author: UserId,
+        at: Timestamp,
+        post: &PostRow<'_>,
+        classified: &Classified,
+    ) {
         let id = RecordKey::Post(PostId { author, request: post.cause.request.clone() });
         let is_removed = records::has_owner(rows, Collection::Remove, &id);
         let is_hidden = is_removed || is_suspended(rows, author);
-        self.push_unless([Index::Account(author).count(Count::Posts)], || is_removed);
+        self.push_unless(author_counts(author, classified), || is_removed);
         if !post.extension.is_remote() {
             self.push_unless([weekly(&week(at), Count::Posts), Index::WeeklyPosts(author).key(&week(at))], || {
                 is_hidden
             });
         }
-        self.push_unless(post.reply_to.iter().map(|parent| Index::Post(parent).count(Count::Replies)), || is_hidden);
         let day = day_of(at.hlc.wall());
         for (hash, (kind, _)) in trend_names(post) {
             let keys = [
@@ -159,9 +188,26 @@ impl Keys {
             self.push_unless(keys, || is_hidden);
         }
         self.ranked = RankedPost::of(author, at, post);
+
+        let class = classified.class;
+        let is_for_members = class.range() == Range::Members;
+        let is_veiled = !is_for_members && !remote::web_visibility(rows, author).shows(post.presentation.as_deref());
+        self.push_unless(classified.public_keys(class), || is_hidden || is_veiled);
+        if is_veiled && !is_hidden {
+            self.actual.extend(classified.public_keys(class.veiled()));
+        }
+
+        let mut count = |of: &PostId, [all, for_members, veiled]: [Count; 3], is_excluded: bool| {
+            let counts = [Some(all), is_for_members.then_some(for_members)].into_iter().flatten();
+            self.push_unless(counts.map(|count| Index::Post(of).count(count)), || is_excluded);
+            self.actual.extend((is_veiled && !is_excluded).then(|| Index::Post(of).count(veiled)));
+        };
+        if let Some(parent) = &post.reply_to {
+            count(parent, [Count::Replies, Count::MembersReplies, Count::VeiledReplies], is_hidden);
+        }
         if let Some(quoted) = &post.extension.quote {
-            let is_excluded = || is_hidden || records::is_on(rows, quoted.author, Collection::QuoteRevocation, &id);
-            self.push_unless([Index::Post(quoted).count(Count::Quotes)], is_excluded);
+            let is_excluded = is_hidden || records::is_on(rows, quoted.author, Collection::QuoteRevocation, &id);
+            count(quoted, [Count::Quotes, Count::MembersQuotes, Count::VeiledQuotes], is_excluded);
         }
     }
 
@@ -172,8 +218,39 @@ impl Keys {
             let count = if *value == Value::Off { Count::Tombstones } else { Count::Live };
             self.push(Index::Records(owner, collection).count(count));
         }
-        collection.count_rule()(self, LastWrite { rows, owner, at, record });
+        let write = LastWrite { rows, owner, at, record };
+        collection.count_rule()(self, write);
+        // Likes are most of all writes, and a row for each would slow them.
+        if collection != Collection::Like {
+            self.add_listed_record(write);
+        }
     }
+
+    /// Adds a record to the class lists of the inboxes that have it, and a boost to that of its account.
+    fn add_listed_record(&mut self, write: LastWrite<'_>) {
+        let LastWrite { rows, owner, record, .. } = write;
+        let position = LazyCell::new(|| classes::position(write.since(), owner));
+        for topic in (record.collection.policy().topics)(owner, record) {
+            if let Topic::Inbox(user) = topic {
+                self.push(Class(record.collection as u8).key(Index::Received(user), &position));
+            } else if topic == Topic::By(owner) {
+                let key = |visibility| Class::of_boost(visibility).key(Index::Authored(owner), &position);
+                self.usual.push(key(Visibility::Public));
+                self.actual.push(key(boosts::visibility(rows, owner, &record.key).unwrap_or_default()));
+            }
+        }
+    }
+}
+
+/// The counts of an account to which an unrestricted post adds.
+fn author_counts(author: UserId, Classified { class, tags, .. }: &Classified) -> impl Iterator<Item = Vec<u8>> {
+    let narrower = match (class.range(), class.visibility()) {
+        (Range::Members, _) => Some(Count::MembersPosts),
+        (_, Visibility::Unlisted) => Some(Count::UnlistedPosts),
+        (_, _) => None,
+    };
+    let counts = narrower.into_iter().chain([Count::Posts]).map(move |count| Index::Account(author).count(count));
+    counts.chain(tags.iter().map(move |tag| class.key(Index::TagUses(author, *tag), &[])))
 }
 
 /// The key that a count contributes in turn, while it has this value.
@@ -202,11 +279,10 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
     let collection = Collection::of_key(effect.subject);
     let key = effect.subject.get(1..).unwrap_or_default();
     match (effect.kind, collection, keys::parse_user(key)) {
-        (Kind::Post, _, _) | (Kind::Record, Some(Collection::Boost), _) if posts::restricted_count(rows) > 0 => {
-            let list = Topic::By(effect.user).key();
-            let from = keys::after(&keys::listed(&list, effect.at, effect.user));
-            one(Span { table: Table::Topics, prefix: list, from }.take(rows))
-        }
+        (Kind::Record, Some(Collection::WebVisibility), _) => vec![
+            Span::new(Table::Topics, Topic::By(effect.user).key()),
+            Span::new(Table::Settings, records::collection_prefix(effect.user, Collection::Boost)),
+        ],
         (Kind::Record, Some(Collection::Suspend), Some(user)) => {
             let counted = Collection::ALL.iter().filter(|collection| collection.has(Flag::CountedWhileActive));
             let own =
@@ -244,15 +320,4 @@ fn weekly(week: &[u8], count: Count) -> Vec<u8> {
 
 fn is_suspended(rows: &dyn Rows, user: UserId) -> bool {
     records::has_owner(rows, Collection::Suspend, &RecordKey::Account(user))
-}
-
-/// The visibility of the item before a timestamp in an author's list, if that is a restricted post.
-fn previous_restriction(rows: &dyn Rows, author: UserId, at: Timestamp) -> Option<Visibility> {
-    let list = Topic::By(author).key();
-    let mut previous = None;
-    rows.descend(Table::Topics, &list, &keys::listed(&list, at, author), &mut |key, value| {
-        previous = Item::parse(Table::Topics, key, value).filter(|item| item.kind == Kind::Post);
-        Walk::Stop
-    });
-    Post::restriction_in(&previous?.subject).map(|restriction| restriction.visibility)
 }

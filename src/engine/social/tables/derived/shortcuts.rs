@@ -1,5 +1,5 @@
-//! Indexes that spare a read the scan of all posts or accounts: the local posts, the remote accounts, who has a note on an
-//! account, and when each author last posted.
+//! Indexes that spare a read the scan of all accounts: the remote ones, who has a note on an account, and when each author
+//! last posted.
 //!
 //! Like the cards, they are added to finished derived rows, so an upgrade rebuilds nothing else. Each row is written by key,
 //! and never counted. So the merge updates them from the start of the build, wherever that is.
@@ -10,9 +10,8 @@ use super::index::{Index, NEWEST, PREFIX};
 use super::read::Derived;
 use super::source::Span;
 use crate::replica::keys;
-use crate::replica::payload::{Cause, Effect};
+use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
-use crate::social::tables::posts::PostRow;
 use crate::social::tables::scan::{Direction, Ids, keys_in};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{names, records, remote};
@@ -21,7 +20,6 @@ use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::DomainRule;
 use gaggle_protocol::model::payload::{Kind, Payload};
-use gaggle_protocol::model::posts::post::PostExtension;
 use gaggle_protocol::model::record::{RecordKey, key_of};
 
 /// The key in Meta of the build's position. It sorts after the rows, so a rebuild deletes it after them.
@@ -35,7 +33,6 @@ const NOTES: [Collection; 2] = [Collection::AccountNote, Collection::Notificatio
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Position {
     Accounts(Vec<u8>),
-    Posts(Vec<u8>),
     End,
 }
 
@@ -139,41 +136,16 @@ fn raise_newest(rows: &mut dyn RowsMut, author: UserId, at: Hlc) {
     }
 }
 
-fn is_listed(post: &PostExtension) -> bool {
-    !post.is_remote() && post.restriction.is_none()
-}
-
-/// The row in [`Topic::Local`] for a row of Posts.
-fn local_row(key: &[u8], row: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
-    let post = PostRow::decode(row).filter(|post| is_listed(&post.extension))?;
-    Some(([&Topic::Local.key(), key].concat(), rows::encode(&post.cause.entries)))
-}
-
-/// Handles up to `max` further accounts or posts.
+/// Handles up to `max` further accounts.
 pub(super) fn step(rows: &mut dyn RowsMut, max: usize) {
-    let mut next = position(rows).unwrap_or(Position::Accounts(Vec::new()));
-    if let Position::Accounts(from) = next {
-        let mut span = Span { table: Table::Users, prefix: Vec::new(), from };
-        let max = max.min(STEP_ACCOUNTS);
-        let found = Vec::from_iter(std::iter::from_fn(|| span.take(rows)).map(|source| source.key).take(max + 1));
-        for user in found.iter().take(max).filter_map(|key| keys::parse_user(key)) {
-            Account::load(rows, user).write(rows, insert);
-        }
-        next = found.get(max).cloned().map_or(Position::Posts(Vec::new()), Position::Accounts);
+    let Position::Accounts(from) = position(rows).unwrap_or(Position::Accounts(Vec::new())) else { return };
+    let mut span = Span { table: Table::Users, prefix: Vec::new(), from };
+    let max = max.min(STEP_ACCOUNTS);
+    let found = Vec::from_iter(std::iter::from_fn(|| span.take(rows)).map(|source| source.key).take(max + 1));
+    for user in found.iter().take(max).filter_map(|key| keys::parse_user(key)) {
+        Account::load(rows, user).write(rows, insert);
     }
-    if let Position::Posts(from) = next {
-        let mut found = Vec::new();
-        next = Position::End;
-        rows.ascend(Table::Posts, &from, &[], &mut |key, row| {
-            if found.len() == max {
-                next = Position::Posts(key.to_vec());
-                return Walk::Stop;
-            }
-            found.push(local_row(key, row));
-            Walk::On
-        });
-        found.iter().flatten().for_each(|(key, row)| rows.put(Table::Meta, key, row));
-    }
+    let next = found.get(max).cloned().map_or(Position::End, Position::Accounts);
     rows.put(Table::Meta, POSITION, &rows::encode(&next));
 }
 
@@ -183,16 +155,14 @@ fn is_profile(effect: &Effect<'_, Kind>) -> bool {
 }
 
 /// Removes what an effect's change may outdate.
-pub(crate) fn withdraw(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, old: Option<&Payload>) {
-    if matches!(old, Some(Payload::Post(post)) if is_listed(&post.extension)) && position(rows).is_some() {
-        rows.delete(Table::Meta, &keys::listed(&Topic::Local.key(), effect.at, effect.user));
-    } else if is_profile(effect) && position(rows).is_some() {
+pub(crate) fn withdraw(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>) {
+    if is_profile(effect) && position(rows).is_some() {
         Account::remote(rows, effect.user).write(rows, remove);
     }
 }
 
 /// Updates the rows after an effect was written or removed.
-pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Option<(&Cause, &Payload)>) {
+pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Option<&Payload>) {
     let user = effect.user;
     let collection = Collection::of_key(effect.subject).filter(|_| effect.kind == Kind::Record);
     let is_item = new.is_some() && (effect.kind == Kind::Post || collection == Some(Collection::Boost));
@@ -209,11 +179,6 @@ pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>, new: Option
     } else {
         Account::load(rows, user).write(rows, insert);
     }
-    if let Some((cause, Payload::Post(post))) = new
-        && is_listed(&post.extension)
-    {
-        rows.put(Table::Meta, &keys::listed(&Topic::Local.key(), effect.at, user), &rows::encode(&cause.entries));
-    }
 }
 
 /// Adds the shortcuts that a store should have to a rebuild. An author's timestamp stays after a delete.
@@ -228,8 +193,4 @@ pub(super) fn add_rebuilt(rows: &dyn Rows, built: &mut dyn RowsMut) {
     for user in [Ids::accounts(rows), Ids::record_owners(rows)].into_iter().flat_map(|all| all.descending(None)) {
         Account::load(rows, user).write(built, insert);
     }
-    rows.ascend(Table::Posts, &[], &[], &mut |key, row| {
-        local_row(key, row).into_iter().for_each(|(key, row)| built.put(Table::Meta, &key, &row));
-        Walk::On
-    });
 }

@@ -12,7 +12,7 @@ pub(crate) const STATE_KEY: &[u8] = b"xstate";
 type Format = (u8, (u8, u8, u8), (u8, u8, u8));
 
 /// Rows in any other format are rebuilt.
-const FORMAT: Format = (6, char::UNICODE_VERSION, unicode_normalization::UNICODE_VERSION);
+const FORMAT: Format = (7, char::UNICODE_VERSION, unicode_normalization::UNICODE_VERSION);
 
 /// The phases of a build, in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,9 +11,10 @@ use super::rules::{self, Keys};
 use super::source::{Source, Span};
 use super::state::State;
 use super::trending;
-use crate::replica::keys;
+use crate::replica::keys::{self, Timestamp};
 use crate::replica::payload::Effect;
 use crate::replica::rows::{self, Rows, RowsMut, Table, Walk};
+use gaggle_base::id::UserId;
 use gaggle_protocol::model::payload::Kind;
 
 /// The sources of each span that an effect updates in its own transaction.
@@ -44,6 +45,13 @@ pub(crate) fn add(rows: &mut dyn RowsMut, effect: &Effect<'_, Kind>) {
     }
     for span in rules::dependents(rows, effect) {
         refresh(rows, &state, span, IMMEDIATE_SOURCES);
+    }
+}
+
+/// Updates the keys of a post whose revisions have changed.
+pub(crate) fn refresh_post(rows: &mut dyn RowsMut, author: UserId, at: Timestamp) {
+    if let Some(state) = State::load(rows) {
+        refresh(rows, &state, Span::new(Table::Posts, Source::post(author, at).key), IMMEDIATE_SOURCES);
     }
 }
 

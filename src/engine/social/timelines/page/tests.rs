@@ -97,6 +97,7 @@ fn a_page_after_a_cursor_does_not_read_what_is_before_or_after_it() {
                 before: None,
                 after: None,
                 floor: None,
+                selection: None,
             });
             let answered = answer(&rows, &shown, &(user(1), question)).unwrap();
             let QueryResponse::Posts { posts, .. } = answered else { panic!("not posts") };

@@ -22,13 +22,13 @@ use crate::social::moderation::{self, Hidden};
 use crate::social::notifications;
 use crate::social::notifications::late;
 use crate::social::tables::item::Item;
+use crate::social::tables::remote::web_visibility;
 use crate::social::tables::schema;
 use crate::social::tables::schema::Entry;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{given_id, lists, posts, records};
 use crate::social::timelines::{self, repair_notices};
-use crate::social::viewer::web_visibility;
 use crate::social::viewer::{Filter, Follows, Interests, Rendered, Renderer, reach};
 use gaggle_base::id::{Origin, Seq, UserId, VersionVector};
 use gaggle_base::limits;
@@ -409,7 +409,7 @@ impl<'a> Walk<'a> {
         let rows = self.view.rows;
         let Some(restricted) = restriction else {
             let is_open =
-                web_visibility(self.view, post.author) == Default::default() && !posts::is_for_members(rows, post);
+                web_visibility(self.view.rows, post.author) == Default::default() && !posts::is_for_members(rows, post);
             let all = self.subscribers.all.keys().copied();
             return all.filter(|slot| is_open || self.viewers.get(*slot).admits_post(post)).collect();
         };

@@ -25,6 +25,7 @@ use crate::social::tables::policy::Kept;
 use crate::social::tables::policy::{Access, Flag, KeyType, ValueType, Writers};
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::records;
+use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
 use crate::social::timelines::Capacity;
 use crate::social::viewer::{Admitted, Filter, Interests, Reader, Viewer, embeds};
@@ -223,7 +224,9 @@ impl Week<'_, '_> {
             self.derived.counts(Index::Usage(self.kind, day, name), [Count::Posts, Count::Authors]);
         if self.viewer.admitted() == Admitted::Anonymous {
             let uses = Index::Uses(self.kind, day, name);
-            for hidden in self.derived.ids(uses).filter(|author| !self.viewer.admits_author(*author)) {
+            let choosers = Ids::owners_of(self.viewer.view.rows, Collection::WebVisibility, &RecordKey::Own);
+            let candidates = self.derived.accounts(uses).joined(choosers, None);
+            for hidden in candidates.filter(|author| !self.viewer.admits_author(*author)) {
                 posts = posts.saturating_sub(self.derived.number(uses, &hidden.0));
                 authors = authors.saturating_sub(1);
             }

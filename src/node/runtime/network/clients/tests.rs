@@ -51,6 +51,7 @@ fn request(number: u64, name: String) -> ClientFrame {
         before: None,
         after: None,
         floor: None,
+        selection: None,
     }));
     ClientFrame::Request(Request { number, token: SessionToken::default(), key: None, body })
 }

@@ -16,7 +16,6 @@ use gaggle_protocol::model::record;
 use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::record::{Record, RecordKey};
 use gaggle_protocol::model::requests::operation::Operation;
-use gaggle_protocol::model::requests::query::Timeline;
 
 /// Indexes the posts with `#café` as a build would that does not know the last letter.
 fn misindex(site: &mut Site) {
@@ -49,7 +48,7 @@ fn another_table_changes_no_digest_and_its_lists_are_rebuilt() {
 
     misindex(&mut other);
     assert_eq!(digest(&site), digest(&other));
-    assert_eq!(other.posts(0, Timeline::Hashtag("café".into())), []);
+    assert_ne!(site.host.rows.merged(), other.host.rows.merged());
     let mut state = other.host.rows.get(Table::Meta, derived::STATE_KEY).unwrap();
     // The major version of Unicode follows the format's number.
     state[1] -= 1;
