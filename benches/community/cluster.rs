@@ -23,6 +23,8 @@ pub(crate) const HOSTS: [&str; 3] = ["a", "b", "c"];
 /// The processes of each host, as in `topology/spread.toml`.
 const ROLES: [&str; 4] = ["master", "worker", "worker", "connector"];
 const START_MAX: Duration = Duration::from_secs(120);
+/// The share of a core that an idle cluster stays below.
+const IDLE_SHARE: f64 = 0.12;
 
 /// The `gaggle up` of one host. Dropping it kills that, and the kernel then kills its children.
 struct Host(Child);
@@ -34,12 +36,15 @@ impl Drop for Host {
 }
 
 impl Host {
-    /// The contents of a file in the `/proc` folder of each of its processes.
-    fn read_all(&self, file: &str) -> Vec<String> {
+    fn pids(&self) -> Vec<String> {
         let tasks = fs::read_dir(format!("/proc/{}/task", self.0.id())).into_iter().flatten().flatten();
         let children: String = tasks.filter_map(|task| fs::read_to_string(task.path().join("children")).ok()).collect();
-        let pids = format!("{children} {}", self.0.id());
-        pids.split_whitespace().filter_map(|pid| fs::read_to_string(format!("/proc/{pid}/{file}")).ok()).collect()
+        format!("{children} {}", self.0.id()).split_whitespace().map(str::to_owned).collect()
+    }
+
+    /// The contents of a file in the `/proc` folder of each of its processes.
+    fn read_all(&self, file: &str) -> Vec<String> {
+        self.pids().iter().filter_map(|pid| fs::read_to_string(format!("/proc/{pid}/{file}")).ok()).collect()
     }
 }
 
@@ -74,7 +79,7 @@ impl Cluster {
             }
         }
         let log = options.log.clone().unwrap_or_else(|| folder.path().join("up.log"));
-        let gateways = write_topology(&folder.path().join("topology.toml"))?;
+        let gateways = write_topology(&folder.path().join("topology.toml"), options)?;
         let gaggle = fs::canonicalize(&options.gaggle)?;
         let mut cluster = Self { hosts: Vec::new(), limits, gateways, gaggle, log, folder };
         HOSTS.iter().try_for_each(|_| cluster.start_a_host())?;
@@ -92,6 +97,18 @@ impl Cluster {
         }
         println!("ready after {:.1} s", started.elapsed().as_secs_f64());
         Ok(cluster)
+    }
+
+    /// Waits for the end of background work, such as the indexes that another build of the server makes anew.
+    pub(crate) async fn wait_until_idle(&self) {
+        let started = Instant::now();
+        loop {
+            let before = self.cpu_seconds();
+            sleep(Duration::from_secs(1)).await;
+            if self.cpu_seconds() - before < IDLE_SHARE {
+                return println!("idle after {:.0} s", started.elapsed().as_secs_f64());
+            }
+        }
     }
 
     /// A command for this cluster, within the limits of a host if one is given.
@@ -134,6 +151,14 @@ impl Cluster {
         };
         let all: f64 = self.hosts.iter().flat_map(|host| host.read_all("stat")).map(ticks).sum();
         all / rustix::param::clock_ticks_per_second() as f64
+    }
+
+    /// The same to the nanosecond, but without the threads that have ended.
+    pub(crate) fn exact_cpu_seconds(&self) -> f64 {
+        let tasks = |pid: String| fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+        let stats = self.hosts.iter().flat_map(Host::pids).flat_map(tasks);
+        let stats = stats.filter_map(|task| fs::read_to_string(task.path().join("schedstat")).ok());
+        stats.filter_map(|stat| stat.split(' ').next()?.parse::<f64>().ok()).sum::<f64>() / 1e9
     }
 
     /// The pages of 4 KiB that all processes have read from the disk.
@@ -192,9 +217,12 @@ fn copy_file(from: &Path, to: &Path) -> Result<()> {
 }
 
 /// Returns the addresses of the gateways.
-fn write_topology(path: &Path) -> Result<Vec<SocketAddr>> {
+fn write_topology(path: &Path, options: &Options) -> Result<Vec<SocketAddr>> {
     let mut text = format!("cluster = '{}'\ndata = 'data'\ncerts = 'certs'\n", seed::identity()?.cluster);
     text += "[web]\nbehind_proxy = true\nurl = 'https://bench.example'\n";
+    if options.routes {
+        text += "[people]\npublic = true\nregistration = 'open'\n[federation]\nenabled = true\n";
+    }
     // All stay bound until the end, so that no port is chosen twice.
     let mut sockets = Vec::new();
     let mut listeners = Vec::new();

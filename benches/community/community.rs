@@ -82,6 +82,7 @@ async fn measure(options: &Options, count: u64) -> Result<Results> {
     let accounts = habits.population();
     let name = format!("{shape}-{}-{}-{}-{}", options.seed, options.posts, options.follows, options.likes);
     let mut cluster = Cluster::start(options, (&name, accounts), |seeder| habits.fill(seeder, options.seed)).await?;
+    cluster.wait_until_idle().await;
     let mut random = Random::new(options.seed);
     let duration = Duration::from_secs(options.seconds.unwrap_or(15));
     let mut results = Results { accounts: count, costs: Vec::new(), rates: None, errors: 0 };

@@ -62,9 +62,9 @@ impl Habits {
         match self.shape {
             Shape::Community => Accounts { is_remote: |account| account % 5 == 4, ..Accounts::local(self.accounts) },
             Shape::Fediverse => Accounts {
-                count: self.accounts,
                 is_remote: |account| !account.is_multiple_of(ACCOUNTS_PER_MEMBER),
                 step: FIVE_YEARS_MICROS / (self.accounts * self.writes_per_round()),
+                ..Accounts::local(self.accounts)
             },
         }
     }

@@ -16,6 +16,16 @@ impl Request {
         Self(format!("GET {path} HTTP/1.1\r\n{}\r\n", headers(account)))
     }
 
+    /// A request without a token, from the address with this number.
+    pub(crate) fn visit(visitor: u32, path: &str) -> Self {
+        let address = Ipv4Addr::from((10 << 24) + (1 << 23) + visitor);
+        let accept =
+            if path.starts_with("/ap/") || path.starts_with("/@~") { "application/activity+json" } else { "*/*" };
+        Self(format!(
+            "GET {path} HTTP/1.1\r\nhost: bench.example\r\naccept: {accept}\r\nx-forwarded-for: {address}\r\n\r\n"
+        ))
+    }
+
     /// It has an idempotency key, so a retry at another gateway has no second effect.
     pub(crate) fn post(account: u64, path: &str, form: &str) -> Self {
         let headers = headers(account);

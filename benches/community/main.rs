@@ -11,7 +11,9 @@ mod habits;
 mod http;
 mod limits;
 mod load;
+mod lopsided;
 mod report;
+mod routes;
 mod seed;
 mod shapes;
 mod upkeep;
@@ -37,11 +39,17 @@ struct Options {
     /// Instead, compare the CPU time of requests at few and many likes, follows, streams and overwrites.
     #[arg(long)]
     quick: bool,
+    /// Instead, compare the CPU time of every read on two lopsided sites. The larger has 6,000 accounts by default.
+    #[arg(long, conflicts_with_all = ["quick", "shape", "costs", "upkeep"])]
+    routes: bool,
+    /// With --routes: only the requests that contain this text.
+    #[arg(long, requires = "routes")]
+    only: Option<String>,
     /// Who the accounts are.
     #[arg(long, value_enum, default_value = "community", conflicts_with = "quick")]
     shape: habits::Shape,
     /// The size, remote accounts included. The sizes of --quick are proportional.
-    #[arg(long, default_value_t = 100_000, default_value_if("shape", "fediverse", "30000"), value_parser = value_parser!(u64).range(400..=160_000))]
+    #[arg(long, default_value_t = 100_000, default_value_if("shape", "fediverse", "30000"), default_value_if("routes", "true", "6000"), value_parser = value_parser!(u64).range(400..=160_000))]
     accounts: u64,
     /// The size of the smaller community [default: a tenth].
     #[arg(long, value_parser = value_parser!(u64).range(30..=160_000))]
@@ -114,5 +122,8 @@ async fn run(options: &Options) -> Result<()> {
     // Each stream needs a socket.
     let files = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
+    if options.routes {
+        return routes::run(options).await;
+    }
     if options.quick { shapes::run(options).await } else { community::run(options).await }
 }

@@ -38,11 +38,13 @@ pub(crate) struct Accounts {
     pub(crate) is_remote: fn(u64) -> bool,
     /// The microseconds between two of their writes.
     pub(crate) step: u64,
+    /// The time of the first write, in microseconds.
+    pub(crate) first: u64,
 }
 
 impl Accounts {
     pub(crate) fn local(count: u64) -> Self {
-        Self { count, is_remote: |_| false, step: STEP }
+        Self { count, is_remote: |_| false, step: STEP, first: FIRST }
     }
 
     /// The API's id of the post that so many writes precede, apart from the registrations of all accounts.
@@ -50,8 +52,13 @@ impl Accounts {
         Hlc::at(self.time(self.count + writes)).0
     }
 
+    /// The permanent id of a local account's post that so many writes precede.
+    pub(crate) fn local_post_id(self, author: u64, writes: u64) -> PostId {
+        PostId { author: user(author), request: request_id(self.time(self.count + writes)) }
+    }
+
     fn time(self, write: u64) -> Wall {
-        Wall(FIRST + write * self.step)
+        Wall(self.first + write * self.step)
     }
 }
 
@@ -68,12 +75,13 @@ pub(crate) fn identity() -> Result<StoreIdentity> {
     Ok(StoreIdentity { cluster: "community".to_owned(), host: "a".parse()? })
 }
 
-/// The access token of an account. Its key is the account's first, so nobody has to log in.
+/// The access token of an account. Its key is the account's first, so nobody has to log in. The first account
+/// has that of a browser, which can also administer.
 pub(crate) fn token(account: u64) -> String {
-    format!("a.{account}")
+    format!("{}.{account}", if account == 0 { "p" } else { "a" })
 }
 
-fn user(account: u64) -> UserId {
+pub(crate) fn user(account: u64) -> UserId {
     UserId::of(&token_key(&token(account)))
 }
 
@@ -180,18 +188,28 @@ impl Seeder {
             record.value = actor;
         }
         let at = Wall(self.accounts.time(self.writes).0 - 1);
-        self.push(account, at, &request_id(at), &payload)
+        self.push(self.user(account), at, &request_id(at), &payload)
     }
 
     pub(crate) fn post(&mut self, account: u64, text: &str, parent: Option<u64>) -> Result<()> {
+        self.post_with(account, text, parent, |_| {}).map(drop)
+    }
+
+    /// Writes a post that `change` has given further fields, and returns its number.
+    pub(crate) fn post_with(
+        &mut self,
+        account: u64,
+        text: &str,
+        parent: Option<u64>,
+        change: impl FnOnce(&mut Post),
+    ) -> Result<u64> {
         let at = self.accounts.time(self.writes);
         let author = self.users[account as usize];
         let reply_to = parent.map(|parent| self.posts[parent as usize].clone());
-        let mut payload = Payload::Post(Post { reply_to, ..Post::from_parts(text.parse()?, Default::default()) });
+        let mut post = Post { reply_to, ..Post::from_parts(text.parse()?, Default::default()) };
+        change(&mut post);
         let mut id = PostId { author, request: request_id(at) };
-        if let v2::Payload::Post(post) = &mut payload
-            && (self.accounts.is_remote)(account)
-        {
+        if (self.accounts.is_remote)(account) {
             let uri = format!("{}/statuses/{}", actor_uri(account), at.0);
             let content =
                 RemoteContent { uri: uri.clone(), html: format!("<p>{text}</p>"), ..RemoteContent::default() };
@@ -203,7 +221,17 @@ impl Seeder {
         }
         self.writes += 1;
         self.posts.push(id.clone());
-        self.push(account, at, &id.request, &payload)
+        self.push(author, at, &id.request, &Payload::Post(post))?;
+        Ok(self.posts.len() as u64 - 1)
+    }
+
+    pub(crate) fn user(&self, account: u64) -> UserId {
+        self.users[account as usize]
+    }
+
+    /// Writes any record of an account or of the operators.
+    pub(crate) fn set(&mut self, owner: UserId, collection: Collection, key: RecordKey, value: Value) -> Result<()> {
+        self.write_as(owner, &Payload::Record(Record { collection, key, value }))
     }
 
     pub(crate) fn follow(&mut self, account: u64, other: u64) -> Result<()> {
@@ -230,18 +258,21 @@ impl Seeder {
     }
 
     fn write(&mut self, account: u64, payload: Payload) -> Result<()> {
-        let at = self.accounts.time(self.writes);
-        self.writes += 1;
-        self.push(account, at, &request_id(at), &payload)
+        self.write_as(self.user(account), &payload)
     }
 
-    fn push(&mut self, account: u64, at: Wall, request: &RequestId, payload: &v2::Payload) -> Result<()> {
+    fn write_as(&mut self, user: UserId, payload: &Payload) -> Result<()> {
+        let at = self.accounts.time(self.writes);
+        self.writes += 1;
+        self.push(user, at, &request_id(at), payload)
+    }
+
+    fn push(&mut self, user: UserId, at: Wall, request: &RequestId, payload: &v2::Payload) -> Result<()> {
         if self.uncommitted.len() as u64 >= (self.entries / BATCH_SHARE).clamp(BATCH_MIN, CUT_ENTRIES_MAX) {
             self.flush()?;
         }
         self.entries += 1;
         let id = EntryId { origin: self.origin, seq: Seq(self.entries) };
-        let user = self.users[account as usize];
         // The fields of an entry. Its public type has only the payloads of version 1.
         self.uncommitted.push(gaggle_base::convert::encode(&(
             id,
