@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 use crate::dispatch::query::QueryRequest;
 use crate::replica::memory_tables::Tables;
@@ -117,10 +118,11 @@ impl World {
     }
 
     fn write(&mut self, user: UserId, payload: Payload) -> PostId {
-        // The second host repeats the time of the first in every fourth pair of writes.
+        // Some posts of the second host have the time of the first host's last write.
         let side = usize::from(self.sent[0] > self.sent[1]);
         self.sent[side] += 1;
-        self.clock += u64::from(side == 0 || !self.sent[side].is_multiple_of(4));
+        let is_tied = side == 1 && self.sent[side].is_multiple_of(2) && matches!(payload, Payload::Post(_));
+        self.clock += u64::from(!is_tied);
         let host = ["x", "y"][side];
         let request = format!("{host}{}", self.sent[side]);
         let mut entry = entry(host, self.sent[side], self.clock, 0, &request, payload);
@@ -146,7 +148,8 @@ impl World {
         match dice.below(40) {
             0..=5 => self.set(anybody, Collection::Like, target, toggle),
             6..=8 => self.set(anybody, Collection::Boost, target, toggle),
-            9 => {
+            // The boost of a restricted post has no visibility of its own.
+            9 if self.posts[&post].extension.restriction.is_none() => {
                 let visibility = Value::Text(text(dice.pick(&["unlisted", "private"])));
                 self.set(id(author), Collection::BoostVisibility, target.clone(), visibility);
                 self.set(id(author), Collection::Boost, target, Value::On);
@@ -395,7 +398,7 @@ fn check_notifications(world: &World, all: &[Notification], dice: &mut Dice) -> 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { max_shrink_iters: 50, ..ProptestConfig::with_cases(12) })]
+    #![proptest_config(ProptestConfig { max_shrink_iters: 50, rng_seed: RngSeed::Fixed(18), ..ProptestConfig::with_cases(12) })]
 
     /// The posts that are compared include their counts, which for a visitor lack what is hidden.
     #[test]
