@@ -1,5 +1,5 @@
 //! Passwords. The cluster never receives a password, only a proof that a memory-hard function derives from it
-//! ([`WriteOp::add_device_by_password`](crate::WriteOp::add_device_by_password)), and stores only a hash of that.
+//! ([`Operation::add_device_by_password`](crate::v2::Operation::add_device_by_password)), and stores only a hash of that.
 //! With a stolen disk, each guess still costs this function's time and memory.
 
 use argon2::{Algorithm, Argon2, Params, Version};

@@ -5,7 +5,7 @@
 //! time but never data. The primary checks after each commit, and cuts in small steps, so that none holds the store's
 //! write lock for long.
 //!
-//! [`Trimming`] schedules the removal of posts. A *trim* is a replicated entry (see [`crate::service::trim`]) that any
+//! [`Trimming`] schedules the removal of posts. A *trim* is a replicated entry (see [`crate::replica::trim`]) that any
 //! primary may create. Duplicates are harmless. To keep them rare, each host checks at a different interval, which
 //! restarts when a trim arrives from any host.
 

@@ -1,4 +1,4 @@
-//! The last commits of this process, from which a [cache](gaggle_engine::service::cache) learns what has changed.
+//! The last commits of this process, from which a [cache](gaggle_engine::replica::caching::cache) learns what has changed.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
