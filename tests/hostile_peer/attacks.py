@@ -251,7 +251,7 @@ async def behind_gaps(scene, count, sender):
     for step in range(1_800):
         offset = (100 + step // 2 * 2 | 1 << 14).to_bytes(2, "big")
         for conn, send in zip(conns, senders):
-            if conn.end is None and conn._quic._close_event is None:
+            if conn.end is None and conn._quic._state.name == "CONNECTED":
                 conn.raw((b"\x06" if step % 2 else b"\x0e\0") + offset + b"\1x", send=send)
                 sent += 1
                 await asyncio.sleep(0)
