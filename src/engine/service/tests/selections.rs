@@ -196,7 +196,9 @@ impl World {
         post.extension.restriction =
             visibility.is_restricted().then_some(Restriction { visibility, recipients, ..Restriction::NOBODY });
         if !is_first {
-            post.reply_to = dice.one_in(2).then(|| dice.pick(&self.ids));
+            // Admission keeps a reply to a post for members among them.
+            let is_open = |parent: &PostId| self.posts[parent].extension.members_only.is_none();
+            post.reply_to = dice.one_in(2).then(|| dice.pick(&self.ids)).filter(is_open);
             post.extension.quote = dice.one_in(6).then(|| dice.pick(&self.ids));
         }
         let parent = post.reply_to.as_ref().map(|parent| &self.posts[parent]);
@@ -258,8 +260,8 @@ impl World {
             let spellings = TAGS.iter().find(|spellings| spellings.contains(&tag.as_str())).unwrap();
             spellings.iter().any(|spelling| post.text.contains(&format!("#{spelling}")))
         };
-        let parent = if first.extension.has_restricted_parent.is_some() { &details.reply_to } else { &first.reply_to };
-        let is_reply = details.has_unknown_parent() || parent.as_ref().is_some_and(|to| to.author != details.user);
+        let is_reply =
+            details.has_unknown_parent() || details.reply_to.as_ref().is_some_and(|to| to.author != details.user);
         let has_media =
             first.extension.attachments.is_some() || details.remote().is_some_and(|one| !one.media.is_empty());
         let is_remote = details.user == id(REMOTE);

@@ -117,11 +117,6 @@ impl<'a> Reader<'a> {
         {
             return None;
         }
-        // A reply to an unrestricted post is one for every reader, also for a visitor from whom that post is hidden.
-        if rendered.parent_restriction.is_none() && self.selection.is_some_and(|one| one.omits_as_reply(&rendered.post))
-        {
-            return None;
-        }
         let post = self.viewer.reveal(rendered)?;
         if self.selection.is_some_and(|selection| !selection.admits_references(&post)) {
             return None;

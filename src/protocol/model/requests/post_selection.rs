@@ -139,7 +139,7 @@ impl PostSelection {
     }
 
     /// Whether it leaves a post out for being a reply. The boost of a reply is none.
-    pub fn omits_as_reply(&self, post: &PostView) -> bool {
+    fn omits_as_reply(&self, post: &PostView) -> bool {
         let details = &post.details;
         self.omits(Omitted::Replies)
             && details.boosted_by.is_none()

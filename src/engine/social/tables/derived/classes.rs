@@ -56,7 +56,7 @@ pub(crate) enum Form {
     Post,
     /// It replies to another account.
     Reply,
-    /// It replies to another account's restricted post, so to some readers it is no reply.
+    /// It replies to another account's post that some readers may not know of, so to them it is no reply.
     GuardedReply,
     Boost,
 }
@@ -116,6 +116,11 @@ impl Class {
         Self(self.0 | Self::VEILED)
     }
 
+    /// The class of a reply whose parent's author hides posts from visitors.
+    pub(super) fn guarded(self) -> Self {
+        Self(self.0 & !(0b11 << 6) | (Form::GuardedReply as u8) << 6)
+    }
+
     /// The key of an item with this class in a list.
     pub(crate) fn key(self, list: Index<'_>, position: &[u8]) -> Vec<u8> {
         list.key(&keys::join([&[self.0], position]))
@@ -151,8 +156,8 @@ impl Classified {
     }
 
     /// Its keys in the lists of its author. That of a reply ends with whom it replies to, or zeros if that is unknown.
-    pub(super) fn authored_keys(&self, author: UserId, post: &PostRow<'_>) -> Vec<Vec<u8>> {
-        let key = |list| self.class.key(list, &self.position);
+    pub(super) fn authored_keys(&self, class: Class, author: UserId, post: &PostRow<'_>) -> Vec<Vec<u8>> {
+        let key = |list| class.key(list, &self.position);
         let mut own = key(Index::Authored(author));
         if self.class.form() != Form::Post {
             own.extend(post.reply_to.as_ref().map(|parent| short_id(parent.author)).unwrap_or_default());

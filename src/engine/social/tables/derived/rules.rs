@@ -2,7 +2,7 @@
 //!
 //! The rules see every stored row. `social::counts` states the same rules for counts as scans.
 
-use super::classes::{self, ADDRESSING, Class, Classified, QUOTING, Range};
+use super::classes::{self, ADDRESSING, Class, Classified, Form, QUOTING, Range};
 use super::index::{Count, Index, account_in, day_of, name_in, parse_post, week_of};
 use super::source::{Source, Span};
 use super::trending::{RankedPost, trend_names};
@@ -120,7 +120,11 @@ impl Keys {
             self.push(Index::Replies(parent).key(&[&author.0[..], &keys::timestamp(at)].concat()));
         }
         let classified = Classified::of(author, at, post);
-        self.push_unless(classified.authored_keys(author, post), || false);
+        let class = actual_class(rows, classified.class, post);
+        self.push_unless(classified.authored_keys(classified.class, author, post), || class != classified.class);
+        if class != classified.class {
+            self.actual.extend(classified.authored_keys(class, author, post));
+        }
         self.add_to_inboxes(rows, author, &classified.position, post);
         let Some(restriction) = &post.extension.restriction else {
             return self.add_unrestricted(rows, author, at, post, &classified);
@@ -192,9 +196,10 @@ impl Keys {
         let class = classified.class;
         let is_for_members = class.range() == Range::Members;
         let is_veiled = !is_for_members && !remote::web_visibility(rows, author).shows(post.presentation.as_deref());
-        self.push_unless(classified.public_keys(class), || is_hidden || is_veiled);
-        if is_veiled && !is_hidden {
-            self.actual.extend(classified.public_keys(class.veiled()));
+        let actual = actual_class(rows, if is_veiled { class.veiled() } else { class }, post);
+        self.push_unless(classified.public_keys(class), || is_hidden || actual != class);
+        if actual != class && !is_hidden {
+            self.actual.extend(classified.public_keys(actual));
         }
 
         let mut count = |of: &PostId, [all, for_members, veiled]: [Count; 3], is_excluded: bool| {
@@ -242,6 +247,12 @@ impl Keys {
     }
 }
 
+/// The class of a post, given what the author of its parent hides from visitors.
+fn actual_class(rows: &dyn Rows, class: Class, post: &PostRow<'_>) -> Class {
+    let hides_posts = |parent: &PostId| remote::web_visibility(rows, parent.author).hides().contains(&true);
+    if class.form() == Form::Reply && post.reply_to.as_ref().is_some_and(hides_posts) { class.guarded() } else { class }
+}
+
 /// The counts of an account to which an unrestricted post adds.
 fn author_counts(author: UserId, Classified { class, tags, .. }: &Classified) -> impl Iterator<Item = Vec<u8>> {
     let narrower = match (class.range(), class.visibility()) {
@@ -281,6 +292,7 @@ pub(super) fn dependents(rows: &dyn Rows, effect: &Effect<'_, Kind>) -> Vec<Span
     match (effect.kind, collection, keys::parse_user(key)) {
         (Kind::Record, Some(Collection::WebVisibility), _) => vec![
             Span::new(Table::Topics, Topic::By(effect.user).key()),
+            Span::new(Table::Topics, Topic::Inbox(effect.user).key()),
             Span::new(Table::Settings, records::collection_prefix(effect.user, Collection::Boost)),
         ],
         (Kind::Record, Some(Collection::Suspend), Some(user)) => {
