@@ -3,19 +3,22 @@
 //! A post with ten thousand likes takes one place. Only the first member of a group is rendered, and the others are counted.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::policy;
 use crate::replica::keys::Timestamp;
 use crate::social::moderation::Hidden;
+use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::item::Item;
 use crate::social::tables::names;
 use crate::social::viewer::event::Toggle;
-use crate::social::viewer::{Follows, Viewer};
+use crate::social::viewer::{Follows, Viewer, reach};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
+use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::payload::Kind;
+use gaggle_protocol::model::requests::query::TimeRange;
 use gaggle_protocol::model::requests::response::{Notification, NotificationKind};
 use gaggle_protocol::model::users::inbox_selection::{GROUP_SAMPLE, GroupDetail, InboxSelection};
 use gaggle_protocol::model::users::personal::Verdict;
@@ -31,6 +34,8 @@ struct Group {
     /// The accounts and positions of a sample, in the order of the page.
     sample: VecDeque<(UserId, Timestamp)>,
     omitted: u32,
+    /// The further members that may still come, if the index has them. One scan spares several lookups for each.
+    listed: Option<BTreeSet<(Hlc, UserId)>>,
 }
 
 impl Group {
@@ -54,6 +59,8 @@ pub(super) struct Page<'a> {
     groups: BTreeMap<Key, Group>,
     hidden: Hidden<'a>,
     follows: OnceCell<Follows<'a>>,
+    /// Whether a like, a boost or a follow can be held, dropped or dismissed.
+    may_withhold: OnceCell<bool>,
 }
 
 impl<'a> Page<'a> {
@@ -68,6 +75,7 @@ impl<'a> Page<'a> {
             groups: BTreeMap::new(),
             hidden,
             follows: OnceCell::new(),
+            may_withhold: OnceCell::new(),
         }
     }
 
@@ -89,12 +97,25 @@ impl<'a> Page<'a> {
         let is_counted = self.is_counted();
         let Some(group) = self.groups.get_mut(&(item.subject.clone(), span_of(item.timestamp))) else { return false };
         let kind = self.found[group.first].kind;
+        let is_listed = group.listed.as_mut().is_some_and(|all| all.remove(&(item.timestamp.hlc, item.user)))
+            && viewer.view.sees(item.timestamp, &item.entries);
         // A request is in the list of follows, but in no group.
         let follows = || self.follows.get_or_init(|| Follows::new(viewer.view));
-        if kind == NotificationKind::Follow && follows().is_pending(item.user, viewer.user) {
+        if !is_listed && kind == NotificationKind::Follow && follows().is_pending(item.user, viewer.user) {
             return false;
         }
-        if is_counted && is_heard(item) && !self.hidden.has_account(item.user) && notifies(viewer, item, kind) {
+
+        let is_accepted = || {
+            let may_withhold = || viewer.preferences.is_used() || reach::may_hold(viewer.view, viewer.user);
+            let bare = Notification::from_parts(kind, String::new(), item.timestamp);
+            !self.may_withhold.get_or_init(may_withhold) || policy::verdict(viewer, item.user, &bare) == Verdict::Accept
+        };
+        if is_counted
+            && is_heard(item)
+            && (is_listed || (!self.hidden.has_account(item.user) && notifies(viewer, item)))
+            && (kind != NotificationKind::Boost || may_know_boost(viewer, item))
+            && is_accepted()
+        {
             group.add((item.user, item.timestamp), self.selection);
         }
         true
@@ -110,7 +131,8 @@ impl<'a> Page<'a> {
             None if self.places == 0 => return false,
             None => {
                 self.places -= 1;
-                let group = Group { first: self.found.len(), sample: VecDeque::new(), omitted: 0 };
+                let listed = (key.is_some() && self.is_counted()).then(|| listed_with(self.viewer, item)).flatten();
+                let group = Group { first: self.found.len(), sample: VecDeque::new(), omitted: 0, listed };
                 self.groups.extend(key.map(|key| (key, group)));
                 self.found.push(one);
             }
@@ -131,7 +153,7 @@ impl<'a> Page<'a> {
     /// Its notifications. The first of each group has the others.
     pub(super) fn finish(mut self) -> Vec<Notification> {
         let rows = self.viewer.view.rows;
-        for Group { first, sample, omitted } in self.groups.into_values().filter(|group| !group.sample.is_empty()) {
+        for Group { first, sample, omitted, .. } in self.groups.into_values().filter(|group| !group.sample.is_empty()) {
             let first = &mut self.found[first];
             let member = |(by, at)| Notification::from_parts(first.kind, names::shown_or_id(rows, by), at);
             first.further = Some(sample.into_iter().map(member).collect());
@@ -145,11 +167,20 @@ fn span_of(at: Timestamp) -> u64 {
     at.hlc.wall().0 / GROUP_SPAN_US
 }
 
-/// Whether a like, a boost or a follow notifies, given that another one of its group does.
-fn notifies(viewer: &Viewer<'_>, item: &Item, kind: NotificationKind) -> bool {
-    let toggle = Toggle::from_index(viewer.view, item).or_else(|| Toggle::of(viewer.view, item));
-    let Some(record) = toggle.as_ref().and_then(|toggle| toggle.notifying(item)) else { return false };
-    let bare = Notification::from_parts(kind, String::new(), item.timestamp);
-    (kind != NotificationKind::Boost || viewer.may_know_boost(item.user, &record.key))
-        && policy::verdict(viewer, item.user, &bare) == Verdict::Accept
+/// The likes, boosts or follows in effect that have the subject and the span of an item.
+fn listed_with(viewer: &Viewer<'_>, item: &Item) -> Option<BTreeSet<(Hlc, UserId)>> {
+    let (collection, key) = Toggle::subject_of(item)?;
+    let start = span_of(item.timestamp) * GROUP_SPAN_US;
+    let [from, before] = [start, start + GROUP_SPAN_US].map(|wall| Hlc::at(Wall(wall)));
+    let range = TimeRange { after: from.0.checked_sub(1).map(Hlc), before: Some(before), ..TimeRange::ALL };
+    Some(Derived::open(viewer.view.rows)?.dated(Index::Owners(collection, &key), range).collect())
+}
+
+/// Whether an item is the write of its record that notifies.
+fn notifies(viewer: &Viewer<'_>, item: &Item) -> bool {
+    Toggle::of(viewer.view, item).is_some_and(|toggle| toggle.notifying(item).is_some())
+}
+
+fn may_know_boost(viewer: &Viewer<'_>, item: &Item) -> bool {
+    Toggle::subject_of(item).is_some_and(|(_, post)| viewer.may_know_boost(item.user, &post))
 }

@@ -154,12 +154,11 @@ impl<'a> Inbox<'a> {
 
     /// What a gateway must know before it shows the inbox.
     pub(crate) fn state(&self, stable: Hlc) -> InboxState {
-        let cleared = self.viewer.view.text(self.viewer.user, Collection::NotificationsCleared);
         InboxState {
             newest: self.newest(),
             needs_checkpoint: self.needs_checkpoint(stable),
             stable,
-            cleared: cleared.parse().map_or(Hlc::ZERO, Hlc),
+            cleared: marker(self.viewer, Collection::NotificationsCleared),
         }
     }
 
@@ -252,4 +251,9 @@ pub(crate) fn at_notice(viewer: &Viewer<'_>, one: Notification) -> Option<Notifi
     let notice = viewer.view.record(viewer.user, Collection::LateNotification, &key(one.timestamp.hlc.0, 0));
     let position = notice.map_or(one.timestamp, |(at, _)| at);
     Notices::new(viewer, &[]).moved(one, position)
+}
+
+/// The position up to which the viewer has read or cleared the notifications.
+pub(super) fn marker(viewer: &Viewer<'_>, collection: Collection) -> Hlc {
+    viewer.view.text(viewer.user, collection).parse().map_or(Hlc::ZERO, Hlc)
 }

@@ -33,7 +33,7 @@ use gaggle_protocol::model::users::personal::Verdict;
 
 /// The viewer's notifications, the newest first. Hidden accounts and repeated toggles take no space among them.
 pub(crate) fn read(viewer: &Viewer<'_>, read: ReadOnes, before: Option<Timestamp>, limit: u32) -> QueryResponse {
-    let position = |collection| marker(viewer, collection);
+    let position = |collection| late::marker(viewer, collection);
     let after = (read == ReadOnes::LeftOut)
         .then(|| position(Collection::NotificationsRead).max(position(Collection::NotificationsCleared)));
     select(viewer, Verdict::Accept, &InboxSelection { after, ..Default::default() }, before, limit, &BTreeSet::new())
@@ -49,18 +49,13 @@ pub(crate) fn read_for_app(
 ) -> QueryResponse {
     let inbox = late::Inbox::new(viewer);
     let end = before.and_then(Timestamp::first_of);
-    let after = selection.after.max(Some(marker(viewer, Collection::NotificationsCleared)));
+    let after = selection.after.max(Some(late::marker(viewer, Collection::NotificationsCleared)));
     let selection = &InboxSelection { after, ..selection };
     let mut page = select(viewer, Verdict::Accept, selection, end, limit, &inbox.late_positions());
     if let QueryResponse::Notifications { inbox: state, .. } = &mut page {
         *state = before.is_none().then(|| inbox.state(stable));
     }
     page
-}
-
-/// The position up to which the viewer has read or cleared the notifications.
-fn marker(viewer: &Viewer<'_>, collection: Collection) -> Hlc {
-    viewer.view.text(viewer.user, collection).parse().map_or(Hlc::ZERO, Hlc)
 }
 
 /// The newest notifications that the viewer's policy has filtered.

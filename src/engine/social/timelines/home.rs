@@ -41,8 +41,7 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
     let has_history = filter == Filter::HomeWithHistory;
     // Imported posts start at the follow only if that has kept its time too. In an archive or an older import it has not.
     let adds_imported = !has_history && view.rows.has_any(Table::Topics, &[IMPORTED], &[IMPORTED + 1]);
-    let cached = newest::follows(view, user);
-    let followed = cached.unwrap_or_else(|| view.accounts_on(user, Collection::Follow));
+    let followed = requested_follows(viewer);
     let bound = newest::bounds(view);
     let author = |(index, (id, requested)): (usize, &(UserId, Timestamp))| {
         let newest = bound(*id);
@@ -69,6 +68,12 @@ pub(super) fn sources<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> Sources<'a>
     Sources { lists, parts: None, authors, open: Box::new(open), narrow: Box::new(narrowing(viewer, filter)) }
 }
 
+/// The accounts that the viewer follows or has asked to, and since when.
+fn requested_follows(viewer: &Viewer<'_>) -> Vec<(UserId, Timestamp)> {
+    let &Viewer { view, user, .. } = viewer;
+    newest::follows(view, user).unwrap_or_else(|| view.accounts_on(user, Collection::Follow))
+}
+
 /// The lists of a list's members whose follow is in effect. A deleted list has none.
 pub(super) fn of_list<'a>(viewer: &'a Viewer<'_>, id: u64) -> Sources<'a> {
     let preferences = &viewer.preferences;
@@ -93,7 +98,7 @@ fn narrowing<'a>(viewer: &'a Viewer<'_>, filter: Filter) -> impl Fn(UserId, &Sou
     let view = viewer.view;
     let user = viewer.user;
     let is_for_followed = LazyCell::new(move || -> KeyTest {
-        let followed = newest::follows(view, user).unwrap_or_else(|| view.accounts_on(user, Collection::Follow));
+        let followed = requested_follows(viewer);
         let known = BTreeSet::from_iter(followed.into_iter().map(|(account, _)| account).chain([user]).map(short_id));
         Rc::new(move |_, parent| parent.first_chunk().is_none_or(|author| known.contains(author)))
     });

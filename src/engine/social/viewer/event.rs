@@ -56,13 +56,23 @@ pub(crate) struct Toggle {
 }
 
 impl Toggle {
+    /// The collection and the key of an item that is a like, a boost or a follow.
+    pub(crate) fn subject_of(item: &Item) -> Option<(Collection, RecordKey)> {
+        let collection = Collection::of_key(&item.subject).filter(|_| item.kind == Kind::Record)?;
+        match (collection, &item.subject[1..]) {
+            (Collection::Like | Collection::Boost, key) => Some((collection, RecordKey::Post(parse_post(key)?))),
+            (Collection::Follow, key) => Some((collection, RecordKey::Account(keys::parse_user(key)?))),
+            (_, _) => None,
+        }
+    }
+
     /// A like or a follow that has been on since this item. The recipient's index has all of those together, whereas
     /// each record is on a page of its sender.
     pub(crate) fn from_index(view: View<'_>, item: &Item) -> Option<Self> {
-        let collection = Collection::of_key(&item.subject).filter(|_| item.kind == Kind::Record)?;
-        let (recipient, key) = match (collection, &item.subject[1..]) {
-            (Collection::Like, key) => parse_post(key).map(|post| (post.author, RecordKey::Post(post)))?,
-            (Collection::Follow, key) => keys::parse_user(key).map(|user| (user, RecordKey::Account(user)))?,
+        let (collection, key) = Self::subject_of(item)?;
+        let recipient = match (collection, &key) {
+            (Collection::Like, RecordKey::Post(post)) => post.author,
+            (Collection::Follow, RecordKey::Account(user)) => *user,
             (_, _) => return None,
         };
         let inbox = Topic::Inbox(recipient).key();
