@@ -20,3 +20,9 @@ pub const LATE_UPDATES: u16 = 18;
 pub const DURATIONS: u16 = 18;
 /// The primary selects posts, notifications and pages of lists, and counts the uses of featured hashtags.
 pub const SELECTIONS: u16 = 18;
+/// A member is notified of a scheduled post or an e-mail that has failed.
+pub const FAILURE_NOTICES: u16 = 18;
+/// Staff can list and withdraw warnings, and a report keeps the wording of its rules.
+pub const CASE_DETAILS: u16 = 18;
+/// Recovery codes can be replaced without a new secret.
+pub const NEW_RECOVERY_CODES: u16 = 18;

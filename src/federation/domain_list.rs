@@ -70,6 +70,18 @@ pub enum SkipReason {
     Title,
 }
 
+impl SkipReason {
+    /// Its name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Obfuscated => "obfuscated",
+            Self::InvalidDomain => "invalid_domain",
+            Self::InvalidSeverity => "invalid_severity",
+            Self::Title => "title",
+        }
+    }
+}
+
 /// A row that could not be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skipped {

@@ -69,6 +69,7 @@ pub(super) fn detect(head: &[u8], purpose: Purpose) -> Result<Container, MediaEr
                 Container::Picture(HEIF)
             }
             (Some(b"ftyp" | b"moov" | b"mdat" | b"wide"), _) => Container::Mp4,
+            _ if purpose != Purpose::Attachment => return Err(no_picture()),
             _ => {
                 return Err(MediaError::invalid(
                     "This type of file is not supported. Use JPEG, PNG, WebP, GIF, MP4, MOV, WebM, MP3 or M4A",
@@ -77,9 +78,13 @@ pub(super) fn detect(head: &[u8], purpose: Purpose) -> Result<Container, MediaEr
         },
     };
     if purpose != Purpose::Attachment && !matches!(container, Container::Picture(_)) {
-        return Err(MediaError::invalid("This must be a picture. Use JPEG, PNG, WebP or GIF"));
+        return Err(no_picture());
     }
     Ok(container)
+}
+
+fn no_picture() -> MediaError {
+    MediaError::invalid("This must be a picture. Use JPEG, PNG, WebP or GIF")
 }
 
 impl Container {

@@ -88,7 +88,7 @@ pub(crate) fn second_factor(secret: &str, mut codes: Vec<String>) -> Option<Totp
     let secret = lenient.encoding().ok()?.decode(secret.as_bytes()).ok().filter(|secret| !secret.is_empty())?;
 
     codes.retain(|code| is_bcrypt(code));
-    Some(Totp { secret, former_codes: Some(codes) })
+    Some(Totp { former_codes: Some(codes), ..Totp::new(secret) })
 }
 
 /// A push subscription from its endpoint and its keys in Base64. It wants nothing yet.

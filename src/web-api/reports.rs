@@ -1,11 +1,14 @@
 //! Filing reports. Moderators read them through the admin API.
 
+use std::collections::BTreeMap;
+
 use axum::http::HeaderMap;
 use serde::Deserialize;
 
 use crate::common::{posts, users};
+use gaggle_base::capability;
 use gaggle_base::{convert, limits};
-use gaggle_client::v2::admin_model::{Category, Classification, Report, SiteInfo};
+use gaggle_client::v2::admin_model::{Category, Classification, Report};
 use gaggle_client::v2::{Action, Collection, Operation, RecordKey, Value, key_of};
 use gaggle_web::entities::account::account;
 use gaggle_web::entities::admin::own_report;
@@ -14,10 +17,14 @@ use gaggle_web::params::Params;
 use gaggle_web::params::rules::{Only, Rule};
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
+use gaggle_web::server::caller::Caller;
 use gaggle_web::server::caller::User;
 use gaggle_web::token::secret;
 
 const REPORT: &[Rule] = &[Rule("collection_ids", Only::Empty, "collections")];
+
+/// The space that the texts of its rules share in a report.
+const WORDINGS_BYTES_MAX: usize = 600;
 
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new().post("/api/v1/reports", Scope("write:reports"), create).with_rules(REPORT)
@@ -33,17 +40,22 @@ pub(super) struct ClassificationParams {
 
 impl ClassificationParams {
     /// The classification after these parameters. Any rule makes it a violation, and only a violation has rules.
-    pub(super) fn apply(&self, before: &Classification, info: &SiteInfo) -> ApiResult<Classification> {
-        let mut rules = Vec::new();
+    pub(super) async fn apply(&self, caller: &Caller, before: &Classification) -> ApiResult<Classification> {
+        let info = caller.gateway.info().await;
+        let mut rules = BTreeMap::new();
         for id in self.rule_ids.iter().filter(|id| !id.is_empty()) {
             let rule = info.rules().find(|rule| rule.id.to_string() == *id);
-            rules.push(rule.ok_or_else(|| ApiError::invalid("Rule ids does not reference valid rules"))?.id);
+            let rule = rule.ok_or_else(|| ApiError::invalid("Rule ids does not reference valid rules"))?;
+            rules.insert(rule.id, rule.text);
         }
-        rules.sort_unstable();
-        rules.dedup();
+        if !rules.is_empty() {
+            let start = |text: &&str| text[..text.floor_char_boundary(WORDINGS_BYTES_MAX / rules.len())].to_owned();
+            let is_kept = caller.client.supports(capability::CASE_DETAILS).await?;
+            let wordings = is_kept.then(|| rules.values().map(start).collect());
+            return Ok(Classification { category: Category::Violation, rules: rules.into_keys().collect(), wordings });
+        }
         Ok(match self.category {
-            _ if !rules.is_empty() => Classification { category: Category::Violation, rules },
-            Some(category) if category != before.category => Classification { category, rules },
+            Some(category) if category != before.category => Classification { category, ..Classification::default() },
             Some(_) | None => before.clone(),
         })
     }
@@ -69,7 +81,7 @@ async fn create(
         return Err(ApiError::invalid(format!("A report can have at most {} posts", limits::REPORT_POSTS_MAX)));
     }
     let target = users::find(&caller, &params.account_id).await?;
-    let classification = classification.apply(&Classification::default(), &*caller.gateway.info().await)?;
+    let classification = classification.apply(&caller, &Classification::default()).await?;
     let mut report = Report { account: target.user, posts: Vec::new(), comment, classification };
     let mut created = Vec::new();
     for id in &params.status_ids {
@@ -80,6 +92,10 @@ async fn create(
             report.posts.push(post.post_id());
             created.push(post.details.created);
         }
+    }
+    if report.check_length().is_err() {
+        // The reporter's words come first.
+        report.classification.wordings = None;
     }
     // Admission checks this too, but a far longer report would not fit into a frame.
     report.check_length().map_err(ApiError::invalid)?;

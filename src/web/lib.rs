@@ -22,6 +22,7 @@
 //! | `worker` | runs periodic work, and reports its failures |
 //! | `server` | shared state, authentication, middleware, TLS and rate limits |
 //! | `outbound`, `push` | the guarded HTTP client; the keys and the encryption of Web Push |
+//! | `failures` | tells a member of a job that has failed |
 //! | `locale` | translates errors, pages and e-mails |
 //! | `entities` | the JSON that apps receive |
 //! | `params`, `response`, `scopes`, `token`, `ids`, `error` | parsing of requests, and helpers without state |
@@ -31,6 +32,7 @@
 
 pub mod entities;
 pub mod error;
+mod failures;
 pub mod federation;
 pub mod former;
 mod gateway;

@@ -253,7 +253,8 @@ fn check_password(intruder: &Intruder, anns: &str) {
         ("POST", "/api/gaggle/password", &right, 200),
         ("POST", "/api/gaggle/password", &late, 422),
     ] {
-        let answer = intruder.send(method, path, &headers, body);
+        let key = blake3::hash(format!("{path} {body}").as_bytes()).to_hex();
+        let answer = intruder.send(method, path, &[&headers[..], &[("idempotency-key", &key)]].concat(), body);
         assert_eq!(answer.status().as_u16(), expected, "{method} {path}: {}", answer.body());
         assert_eq!(
             answer.body().contains("`gaggle password`"),

@@ -96,9 +96,11 @@ impl Recent {
         let at =
             if let StreamEvent::Notification { notification, .. } = item { notification.created_at() } else { Wall(0) };
         let before = self.delivered.insert(key.clone(), (at, conn));
-        // Operators can restore a removed post, so a second delete on the same connection is a new event.
-        let is_gone_again = |on: ConnId| matches!(key, EventKey::Delete(_)) && on == conn;
-        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DUPLICATE_WINDOW) && !is_gone_again(on)) {
+        // Operators can restore a removed post, and a rejected account can ask again. On the same connection, those are new events.
+        let may_recur =
+            matches!(key, EventKey::Delete(_) | EventKey::Notification(NotificationKind::FollowRequest, ..));
+        let has_recurred = |on: ConnId| may_recur && on == conn;
+        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DUPLICATE_WINDOW) && !has_recurred(on)) {
             return false;
         }
         // A post arrives with its newest text. Suppress the events of the edits that led to that text.

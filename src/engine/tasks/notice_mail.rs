@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::social::auth::devices;
 use crate::social::auth::sign_up_defences;
 use crate::social::dates;
 use crate::social::tables::schema::Entry;
@@ -13,9 +12,9 @@ use gaggle_protocol::model::job::{Job, Letter, Task};
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::users::access::{EmailAddress, SignUp};
-use gaggle_protocol::model::users::sign_up_guards::Decision;
+use gaggle_protocol::model::users::bulk::Pass;
 
-/// How long the e-mail about a rejection waits if staff can still undo that, because it has left the password.
+/// How long the e-mail about a rejection waits if staff can still undo that, because it is part of a bulk action.
 const UNDO_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
@@ -24,8 +23,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
     let (user, letter, wait) = match (collection, key) {
         (Collection::SignUp, &RecordKey::Id(user)) if *value == Value::Off => {
             replaced(user).get::<SignUp>()?.email?;
-            let is_rejected = sign_up_defences::decision(view, user) == Some(Decision::Rejected);
-            let can_undo = is_rejected && devices::password(view.rows, user).is_some();
+            let can_undo = Pass::Apply.action_of(&entry.request).is_some();
             (user, Letter::Decision, if can_undo { UNDO_WAIT } else { Duration::ZERO })
         }
         (Collection::EmailAddress, _) => {

@@ -2,6 +2,7 @@
 
 use crate::social::dates;
 use crate::social::federation::outgoing::rejections;
+use crate::social::moderation;
 use crate::social::standing::severance;
 use crate::social::tables::remote;
 use crate::social::tables::schema::Entry;
@@ -39,12 +40,17 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
             let is_needed = !rejections::overdue(view, *account, entry.hlc).is_empty();
             return is_needed.then(|| Job::new(Task::EndFollows(*account, entry.hlc), due));
         }
-        (Collection::Strike, _) => strike_letter(record.value.get()?, entry.hlc)?,
+        (Collection::Strike, _) => strike_letter(view, record.value.get()?, entry.hlc)?,
         (Collection::AppealDecision, key) => {
             let appeal: Appeal = view.value(operator_id(), Collection::Appeal, key).get()?;
             let Decision { is_approved, base } = record.value.get()?;
             let subject = if is_approved { "Your appeal was approved" } else { "Your appeal was rejected" };
-            Task::letter(appeal.account, entry.hlc, subject, &format!("{subject}. See {base}{STANDING_PATH}\n"))
+            let body = if can_log_in(view, appeal.account) {
+                format!("{subject}. See {base}{STANDING_PATH}\n")
+            } else {
+                Strike::letter_without_login(subject, &base)
+            };
+            Task::letter(appeal.account, entry.hlc, subject, &body)
         }
         (_, _) => return None,
     };
@@ -52,7 +58,7 @@ pub(super) fn job(view: View<'_>, entry: &Entry) -> Option<Job> {
 }
 
 /// The reason comes last, because a long letter is cut.
-fn strike_letter(Strike { account, measure, text, mail, .. }: Strike, at: Hlc) -> Option<Task> {
+fn strike_letter(view: View<'_>, Strike { account, measure, text, mail, .. }: Strike, at: Hlc) -> Option<Task> {
     let (subject, options) = match measure {
         Measure::Warn => ("The moderators have warned you", "appeal"),
         Measure::Silence => ("The moderators have silenced your account", "appeal"),
@@ -62,8 +68,17 @@ fn strike_letter(Strike { account, measure, text, mail, .. }: Strike, at: Hlc) -
         Measure::RemovePost => ("The moderators have removed a post of yours", "see the post or appeal"),
     };
     let reason = if text.is_empty() { text } else { format!("\nTheir reason:\n\n{text}\n") };
-    let body = format!("{subject}. Log in to {options}:\n\n{}{STANDING_PATH}\n{reason}", mail?);
-    Some(Task::letter(account, at, subject, &body))
+    let base = mail?;
+    let start = if can_log_in(view, account) {
+        format!("{subject}. Log in to {options}:\n\n{base}{STANDING_PATH}\n")
+    } else {
+        Strike::letter_without_login(subject, &base)
+    };
+    Some(Task::letter(account, at, subject, &(start + &reason)))
+}
+
+fn can_log_in(view: View<'_>, account: UserId) -> bool {
+    !moderation::is_disabled(view.rows, account) && !moderation::lock::is_locked(view.rows, account)
 }
 
 /// The block that has suspended a remote account, if that has follows here.

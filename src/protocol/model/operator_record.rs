@@ -43,6 +43,10 @@ impl OperatorRecord for Incident {
     const COLLECTION: Collection = Collection::Incident;
 }
 
+impl OperatorRecord for job::Job {
+    const COLLECTION: Collection = Collection::Job;
+}
+
 impl OperatorRecord for job::PushKey {
     const COLLECTION: Collection = Collection::PushKey;
 }

@@ -12,6 +12,11 @@ use crate::model::users::standing::{Severance, SeveredTie};
 use crate::model::users::strike::StrikeView;
 use gaggle_base::id::UserId;
 
+/// An account's warnings, the newest first. Only for gateways.
+pub fn warnings(account: UserId) -> Read<Vec<StrikeView>> {
+    Read::tagged(Query::Standing(StandingQuery::Warnings(account)))
+}
+
 /// The caller's strikes, the newest first.
 pub fn strikes() -> Read<Vec<StrikeView>> {
     Read::tagged(Query::Standing(StandingQuery::Strikes))

@@ -15,6 +15,8 @@ use crate::model::posts::post::NewPost;
 use crate::model::requests::operation::Operation;
 use crate::model::requests::query::Query;
 use crate::model::requests::response::QueryResponse;
+use crate::model::requests::response::{Notification, StreamEvent};
+use crate::model::users::site_notice::{NoticeView, Subject};
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::HostId;
 
@@ -49,6 +51,8 @@ impl Translator {
         let was_translated = self.queries.remove(number);
         if let Err(error) = result {
             error.reason = None;
+        } else if let Ok(Response::Queried(QueryResponse::Notifications { found, .. })) = result {
+            found.iter_mut().for_each(downgrade_notice);
         } else if was_translated
             && let Ok(Response::Queried(response)) = result
             && let Some(previous) = PreviousResponse::of(response)
@@ -61,7 +65,24 @@ impl Translator {
     pub fn downgrade_feed(frame: &mut FeedFrame) {
         if let FeedFrame::Ended(error) = frame {
             error.reason = None;
+        } else if let FeedFrame::Events { events, .. } = frame {
+            for event in events {
+                if let StreamEvent::Notification { notification, .. } = event {
+                    downgrade_notice(notification);
+                }
+            }
         }
+    }
+}
+
+/// That release cannot decode a notice of a failure, so it gets one with only a text. Omitting it would end a list early.
+fn downgrade_notice(notification: &mut Notification) {
+    let is_new =
+        |notice: &&mut Box<NoticeView>| matches!(notice.subject, Subject::Unpublished | Subject::Unsent { .. });
+    if let Some(notice) = notification.notice.as_mut().filter(is_new) {
+        let (title, text) = notice.summary();
+        notice.subject =
+            Subject::Warning { action: "none".to_owned(), text: format!("{title}. {text}"), posts: Vec::new() };
     }
 }
 

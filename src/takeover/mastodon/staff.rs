@@ -190,7 +190,7 @@ fn report(row: &Row) -> Converted {
         at: row.required_created()?,
         posts: row.list("status_ids"),
         comment: row.string("comment"),
-        classification: Classification { category: row.choice("category", &categories)?, rules: Vec::new() },
+        classification: Classification { category: row.choice("category", &categories)?, ..Classification::default() },
     });
     let narrowed =
         records::narrowed([(!row.list("rule_ids").is_empty(), "it no longer names the rules that were broken")]);

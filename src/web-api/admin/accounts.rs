@@ -91,7 +91,9 @@ async fn entities(staff: &Staff, views: Vec<&AccountView>) -> ApiResult<Vec<Json
     for view in views {
         let mut entity = admin::account(&view.profile, view.is_suspended, &staff.caller.base, &site);
         entity["locked_out"] = locked.contains(&view.profile.user).into();
-        entity["causes"] = causes.next().iter().flatten().map(gaggle_web::entities::strike::cause).collect();
+        // A cause has the staff's note.
+        let known = causes.next().filter(|_| staff.may_decide_about(view.profile.user));
+        entity["causes"] = known.iter().flatten().map(gaggle_web::entities::strike::cause).collect();
         entities.push((view.profile.user, entity));
     }
     with_details(staff, entities).await

@@ -14,8 +14,9 @@ use gaggle_base::convert;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::admin_model::Selection;
-use gaggle_client::v2::bulk_model::{ACCOUNTS_MAX, BulkOrder, BulkView, Measure};
+use gaggle_client::v2::bulk_model::{ACCOUNTS_MAX, BulkOrder, BulkOutcome, BulkView, Measure};
 use gaggle_client::v2::{TimeRange, key_of, reads};
+use gaggle_web::entities::account::handle;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
@@ -233,7 +234,16 @@ async fn entities(staff: &Staff, actions: &[(Hlc, BulkView)]) -> ApiResult<Vec<J
             "undone": action.is_undone,
             "finished": action.is_finished,
             "kept": action.kept.unwrap_or(0),
+            "skipped": action.skipped.unwrap_or(0),
+            "outcome": action.outcome.as_ref().map(outcome),
         })
     };
     Ok(actions.iter().map(entity).collect())
+}
+
+fn outcome(BulkOutcome { changed, skipped }: &BulkOutcome) -> Json {
+    json!({
+        "changed": Json::from_iter(changed.iter().map(|name| handle(name))),
+        "skipped": Json::from_iter(skipped.iter().map(|(name, why)| json!({"acct": handle(name), "reason": why}))),
+    })
 }

@@ -153,7 +153,7 @@ async fn test_email(Admin(staff): Admin, Params(params): Params<TestParams>) -> 
         return Err(ApiError::unprocessable("This cluster is a practice restore, and sends no e-mail"));
     }
     let config = settings.email.ok_or_else(|| ApiError::unprocessable("Save a sender and an SMTP server first"))?;
-    mail::send_test(&config, &staff.caller.gateway.outbound, &staff.caller.base, &to).await?;
+    mail::send_test(&staff.caller.gateway, &config, &staff.caller.base, &to).await?;
     Ok(empty_object())
 }
 

@@ -295,16 +295,18 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
     let rows: BTreeMap<UserId, DomainBlock> = list.blocks.into_iter().map(|row| (key_of(&row.domain), row)).collect();
     let mut changes = Vec::new();
     let mut added = 0;
-    let mut skipped = list.skipped.len();
+    let mut skipped =
+        Vec::from_iter(list.skipped.into_iter().map(|row| json!({"domain": row.domain, "reason": row.reason.name()})));
     for (key, mut row) in rows {
         let before = known.get(&key).map(|known| &known.value);
-        if before.map(Kind::of) == Some(Kind::Allow) || staff.caller.gateway.is_own_domain(&row.domain) {
-            skipped += 1;
+        let is_own = staff.caller.gateway.is_own_domain(&row.domain);
+        if is_own || before.map(Kind::of) == Some(Kind::Allow) {
+            skipped.push(json!({"domain": row.domain, "reason": if is_own { "own_domain" } else { "allowed" }}));
             continue;
         }
         row.public_comment.truncate(row.public_comment.floor_char_boundary(COMMENT_BYTES_MAX));
         let rule = DomainRule {
-            domain: row.domain,
+            domain: row.domain.clone(),
             severity: severity_named(row.severity.as_str())?,
             rejects_media: row.reject_media,
             rejects_reports: row.reject_reports,
@@ -317,7 +319,7 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
             kept.push(rule.domain.clone());
         }
         let Some(rule) = rule.imported_over(applied) else {
-            skipped += 1;
+            skipped.push(json!({"domain": row.domain, "reason": "covered"}));
             continue;
         };
         added += usize::from(before.is_none());
@@ -328,7 +330,10 @@ async fn import(Admin(staff): Admin, Params(params): Params<ImportParams>) -> Ap
         write_batches(&staff, &changes).await?;
         reload(&staff).await?;
     }
-    let mut report = json!({"added": added, "changed": changes.len() - added, "skipped": skipped});
+    let mut report = json!({"added": added, "changed": changes.len() - added, "skipped": skipped.len()});
+    if !skipped.is_empty() {
+        report["skipped_rows"] = skipped.into();
+    }
     for (key, names) in [("kept", kept), ("ignored_columns", list.ignored_columns)] {
         if !names.is_empty() {
             report[key] = names.into();

@@ -71,8 +71,9 @@ async fn measure(
     // Finding a server's accounts is the main cost, so its measures share one query.
     let mut groups: BTreeMap<Option<String>, (Vec<&String>, Vec<Metric>)> = BTreeMap::new();
     for key in &params.keys {
-        // As in Mastodon, an unknown key is skipped.
-        let Ok(metric) = serde_json::from_value::<Metric>(json!(key)) else { continue };
+        // As in Mastodon, an unknown key is skipped. A server's measure with the prefix `local_` is that of this site.
+        let name = key.strip_prefix("local_").map_or_else(|| key.clone(), |name| format!("instance_{name}"));
+        let Ok(metric) = serde_json::from_value::<Metric>(json!(name)) else { continue };
         let domain = key.starts_with("instance_").then(|| {
             let domain = subjects.get(key).and_then(|subject| subject.domain.as_deref());
             // Published lists have rows that are no domains. Those have no accounts, and must not end a script.

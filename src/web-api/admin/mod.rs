@@ -20,6 +20,7 @@ mod roles;
 mod sanctions;
 mod site;
 mod trends;
+mod warnings;
 mod waves;
 
 use gaggle_web::server::api_routes::ApiRoutes;
@@ -41,5 +42,6 @@ pub(super) fn routes() -> ApiRoutes {
         .merge(sanctions::routes())
         .merge(site::routes())
         .merge(trends::routes())
+        .merge(warnings::routes())
         .merge(waves::routes())
 }

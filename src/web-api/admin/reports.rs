@@ -187,7 +187,7 @@ async fn classify(
 ) -> ApiResult {
     let (at, report) = find(&staff, &id).await?;
     let before = classification(&report);
-    let classification = params.apply(before, &*staff.caller.gateway.info().await)?;
+    let classification = params.apply(&staff.caller, before).await?;
     if classification != *before {
         let triage = Triage { classification: Some(classification), ..report.triage.clone() };
         decide(&staff, decision((at, &report), "classify_report", &triage)).await?;

@@ -4,7 +4,7 @@ use axum::extract::Path;
 use serde::Deserialize;
 
 use crate::admin::accounts::respond;
-use crate::admin::listing::find_account;
+use crate::admin::listing::{self, find_account};
 use crate::admin::reports;
 use crate::common::deletion;
 use gaggle_base::convert;
@@ -12,6 +12,7 @@ use gaggle_client::v2::admin_model::{AccountView, Sanction, Warning};
 use gaggle_client::v2::sanction::Source;
 use gaggle_client::v2::strike::{Measure, Strike};
 use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Value, key_of, reads};
+use gaggle_engine::jobs::Task;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::params::Params;
 use gaggle_web::params::rules::{Only, Rule};
@@ -114,6 +115,12 @@ async fn act(Moderator(staff): Moderator, Path(id): Path<String>, Params(params)
     staff.caller.gateway.forget(&profile.name);
     staff.caller.gateway.forget_site().await;
     reports::decide(&staff, resolution).await?;
+    // An earlier e-mail may have asked the user to log in.
+    if let Some(base) = mail.filter(|_| action == "disable_account" && profile.disabled.is_none()) {
+        let subject = "The moderators have disabled your login";
+        let body = Strike::letter_without_login(subject, base);
+        staff.operator().enqueue(Task::letter(profile.user, listing::now(), subject, &body)).await?;
+    }
     if action == "suspend_account" {
         reports::resolve_after_suspension(&staff, profile.user).await?;
     }
@@ -166,7 +173,7 @@ async fn impose(staff: &Staff, event: Event, ops: Vec<Operation>) -> ApiResult<(
     Ok(())
 }
 
-/// The write that bars a login. The user gets no notice, because they could not read one.
+/// The write that bars a login. The user gets no notification, because they could not read one.
 fn disabling(staff: &Staff, profile: &Profile) -> ApiResult<Operation> {
     if profile.remote.is_some() {
         return Err(ApiError::invalid("An account of another server does not log in here. Silence or suspend it"));

@@ -24,6 +24,7 @@ use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::federation::resolve;
 use gaggle_web::federation::site::Site;
 use gaggle_web::media::{form, uploads};
+use gaggle_web::server::browser::locale_of_errors;
 use gaggle_web::server::caller::{Caller, User};
 
 /// The interval between two lines of the response.
@@ -53,6 +54,7 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
     let invalid = |error: axum::extract::rejection::QueryRejection| ApiError::unprocessable(error.body_text());
     let Query(ImportParams { name, list, visibility }) = Query::try_from_uri(request.uri()).map_err(invalid)?;
     let bytes = declared_bytes(&request)?;
+    let locale = locale_of_errors(request.headers());
     let slots = &caller.gateway.upload_slots;
     let caller = caller.clone().detached();
     let permit = slots.archive(caller.me()?.user)?;
@@ -67,7 +69,7 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
         let result = archive::import(&destination.caller.client, &destination, file, options, &mut report).await;
         destination.caller.me().into_iter().for_each(|me| destination.caller.gateway.forget(&me.name));
         drop((permit, scratch));
-        let error = result.err().map(|error| error.to_string());
+        let error = result.err().map(|error| locale.translate(&error.to_string()));
         destination.sender.send_replace(State { report, finished: true, error });
     });
     let lines = stream::unfold(Some(receiver), async |receiver| {
@@ -84,9 +86,8 @@ pub(super) async fn start(User(caller): User, request: Request) -> ApiResult {
 fn declared_bytes(request: &Request) -> ApiResult<u64> {
     let length = request.headers().get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     match length {
-        None | Some(0) => {
-            Err(ApiError::unprocessable("Send a file that is not empty as the body, with its Content-Length"))
-        }
+        None => Err(ApiError::unprocessable("Send the file as the body, with its Content-Length")),
+        Some(0) => Err(ApiError::unprocessable("The file is empty. Choose the file that you have downloaded")),
         Some(bytes) if bytes > limits::ARCHIVE_BYTES_MAX => {
             let message = format!("An archive can have at most {} GiB", limits::ARCHIVE_BYTES_MAX >> 30);
             Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, message))

@@ -14,6 +14,7 @@ use gaggle_client::v2::{Collection, Operation, Value, reads};
 use gaggle_client::{AckLevel, password_spellings};
 use gaggle_web::entities::dates::time;
 use gaggle_web::error::{ApiError, ApiResult};
+use gaggle_web::oauth::mail;
 use gaggle_web::params::{Params, required};
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -55,7 +56,13 @@ async fn read(caller: Caller) -> ApiResult {
     let new_email = caller.gateway.client().read(reads::sign_up_guards::new_address(caller.me()?.user)).await?;
     // The cluster has checked the token only for the current address.
     let new_email = new_email.filter(|_| email.is_some());
+    let unconfirmed = new_email.as_ref().or(email.as_ref()).filter(|email| email.confirmation.is_some());
+    let is_unsent = match unconfirmed {
+        Some(email) => mail::is_unsent(&caller.gateway.client(), caller.me()?.user, &email.address).await?,
+        None => false,
+    };
     json(&json!({
+        "email_failed": is_unsent,
         "password": has_password,
         "devices": devices.collect::<Vec<_>>(),
         "totp": recovery_codes.map(|left| json!({"recovery_codes": left})),
@@ -69,7 +76,13 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
     let token = session_token(&caller)?;
     let password = required(params.password.as_ref(), "password")?;
     check_length(password)?;
-    check_current(&caller, token, &params).await?;
+    // If the response to an earlier attempt was lost, the new password is already the current one.
+    let is_retry = caller.client.is_retry().await?;
+    let shown = if is_retry { &params.password } else { &params.current_password };
+    check_current(&caller, token, &Passwords { current_password: shown.clone(), password: None }).await?;
+    if !is_retry && params.current_password == params.password {
+        return Err(ApiError::invalid("The new password is the same as the current one. Choose another"));
+    }
     let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, password).await?;
     // The write also logs the other browsers out.
     let op = Operation::set_password(proof.as_str()).map_err(ApiError::bad_request)?;
@@ -91,9 +104,8 @@ pub(crate) async fn check_current(caller: &Caller, token: &Token, params: &Passw
     }
     let current =
         Operation::set_own(Collection::Password, Value::Text(current.parse().map_err(ApiError::bad_request)?));
-    // If the response to an earlier attempt was lost, the new password is already the current one.
     let current_spellings = params.current_password.as_deref().map(password_spellings).unwrap_or_default();
-    for shown in current_spellings.iter().chain(&params.password) {
+    for shown in &current_spellings {
         let proof = caller.gateway.passwords.proof(caller.principal, &caller.me()?.name, shown).await?;
         if Operation::set_password(proof.as_str()).is_ok_and(|shown| shown == current) {
             return Ok(());

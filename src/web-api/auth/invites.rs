@@ -50,9 +50,7 @@ fn check_not_closed(staff: &Staff) -> ApiResult<()> {
     if staff.caller.gateway.topology.registration != Registration::Closed {
         return Ok(());
     }
-    Err(ApiError::unprocessable(
-        "Registration is closed. An operator can change that under [people] in the topology file",
-    ))
+    Err(ApiError::unprocessable("Registration is closed. An admin can open it under Administration, Settings"))
 }
 
 async fn list(Moderator(staff): Moderator) -> ApiResult {
@@ -150,6 +148,7 @@ pub(crate) async fn applicant(caller: &Caller, sign_up: &Stored<SignUp>) -> Json
 
 async fn approve(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResult {
     let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
+    check_not_closed(&staff)?;
     sign_ups::approve(&staff, &sign_up).await?;
     let mut entity = applicant(&staff.caller, &sign_up).await;
     entity["approved"] = true.into();

@@ -9,8 +9,9 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::auth::access::{Passwords, check_current, session_token};
+use gaggle_base::capability;
 use gaggle_client::v2::access::Totp;
-use gaggle_client::v2::{Collection, Operation, Value};
+use gaggle_client::v2::{Collection, Operation, RecordKey, Value, key_of, reads};
 use gaggle_client::{AckLevel, ErrorCode, random_bytes, read_code};
 use gaggle_web::entities::account::handle;
 use gaggle_web::error::{ApiError, ApiResult};
@@ -26,6 +27,7 @@ pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .post("/api/gaggle/totp", Scope("write"), turn_on)
         .delete("/api/gaggle/totp", Scope("write"), turn_off)
+        .post("/api/gaggle/totp/recovery_codes", Scope("write"), replace_codes)
         .post("/api/gaggle/totp/secret", Scope("write"), propose)
 }
 
@@ -62,7 +64,23 @@ async fn turn_on(caller: Caller, Params((params, passwords)): Params<(TurnOnPara
     if !totp.is_current(&params.otp_attempt.replace(' ', ""), caller.client.cluster_time()) {
         return Err(ApiError::unprocessable("This code is wrong. Check the time on your phone, and try the next code"));
     }
-    caller.client.write(Operation::set_own(Collection::Totp, Value::of(&totp))).ack(AckLevel::All).await?;
+    store(&caller, &totp).await
+}
+
+/// Ends all recovery codes, and returns new ones. The authenticator app keeps working.
+async fn replace_codes(caller: Caller, Params(passwords): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &passwords).await?;
+    caller.require(capability::NEW_RECOVERY_CODES).await?;
+    let stored = caller.gateway.client().account_record(caller.user()?, Collection::Totp, RecordKey::Own).await?;
+    let is_on = caller.client.read(reads::auth::security()).await?.recovery_codes.is_some();
+    let current = stored.get::<Totp>().filter(|_| is_on);
+    let current = current.ok_or_else(|| ApiError::unprocessable("Turn two-factor authentication on first"))?;
+    store(&caller, &Totp { salt: Some(key_of(caller.random()?)), ..Totp::new(current.secret) }).await
+}
+
+/// Stores a second factor, and responds with its recovery codes.
+async fn store(caller: &Caller, totp: &Totp) -> ApiResult {
+    caller.client.write(Operation::set_own(Collection::Totp, Value::of(totp))).ack(AckLevel::All).await?;
     let codes = totp.recovery_codes().map(|code| read_code(&code)).collect::<Result<Vec<_>, _>>()?;
     json(&json!({"recovery_codes": codes}))
 }

@@ -2,6 +2,7 @@
 
 use gaggle_base::id::PostText;
 use gaggle_base::time::Hlc;
+use gaggle_client::text::TextError;
 use gaggle_client::text::TextLimit;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 use gaggle_client::{ClientError, ErrorCode};
@@ -27,12 +28,18 @@ pub(crate) async fn set_text(client: &Client, collection: Collection, text: &str
 pub(crate) fn text_op(collection: Collection, text: &str) -> ApiResult<Operation> {
     let value = match text.trim() {
         "" => Value::Off,
-        _ if collection == Collection::About => Value::Text(
-            TextLimit::of_site(Some(gaggle_base::limits::WIDE_ABOUT_CHARS_MAX))
-                .compose(text, "", 0)
-                .map_err(ApiError::invalid)?
-                .0,
-        ),
+        _ if collection == Collection::About => {
+            let max = gaggle_base::limits::WIDE_ABOUT_CHARS_MAX;
+            match TextLimit::of_site(Some(max)).compose(text, "", 0) {
+                Ok((text, _)) => Value::Text(text),
+                Err(error @ TextError::ControlCharacter) => return Err(ApiError::invalid(error)),
+                Err(_) => {
+                    return Err(ApiError::invalid(format!(
+                        "The bio can have at most {max} characters. Shorten it, and save again"
+                    )));
+                }
+            }
+        }
         _ => Value::Text(PostText::stored(text.to_owned()).map_err(ApiError::invalid)?),
     };
     Ok(Operation::set_own(collection, value))

@@ -5,13 +5,16 @@ use axum::http::Uri;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use crate::common::commands::perform_as;
 use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::PageOf;
 use gaggle_client::text::Format;
 use gaggle_client::v2::Extent;
-use gaggle_client::v2::{Collection, Operation, PostView, RecordKey, Timeline, Value, key_of, reads};
+use gaggle_client::v2::{
+    Action, Collection, Operation, PostView, RecordKey, Timeline, Value, Visibility, key_of, reads,
+};
+use gaggle_client::{ClientError, ErrorCode, PageOf};
 use gaggle_engine::jobs::ScheduledPost;
 use gaggle_web::entities::account::default_visibility;
 use gaggle_web::entities::attachment::attachment;
@@ -90,6 +93,9 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
     let is_for_members = post.extent() == Extent::Members;
     let is_local_only = is_for_members || parent.iter().chain(&quoted).any(|source| source.details.is_local_only());
 
+    // Only a reply to a restricted post leaves its visibility open, and its parent may be gone.
+    let narrowest_default = if post.reply_to.is_some() { Visibility::Direct } else { default_visibility(caller.me()?) };
+
     let options = post.presentation.as_deref().cloned().unwrap_or_default();
     let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
     Ok(json!({
@@ -106,7 +112,7 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
             "media_ids": Some(value.media.iter().map(ToString::to_string).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()),
             "sensitive": options.sensitive,
             "spoiler_text": options.warning,
-            "visibility": post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(default_visibility(caller.me()?)),
+            "visibility": post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(narrowest_default),
             "in_reply_to_id": parent.map(|parent| ids::of_timestamp(parent.details.created)),
             "quoted_status_id": quoted.map(|quoted| ids::of_timestamp(quoted.details.created)),
             "quote_approval_policy": post.quote_policy,
@@ -129,6 +135,29 @@ pub(crate) async fn created_by(caller: &Caller, request: &RequestId) -> ApiResul
     let found = all(caller).await?.into_iter().find(|one| one.key == key_of(request.as_str()));
     let gone = "The post with this Idempotency-Key was already published or cancelled. Use a new key";
     json(&entity(caller, &found.ok_or_else(|| ApiError::unprocessable(gone))?).await?)
+}
+
+/// Schedules a post in place of another. The other is cancelled last, so that a failure loses neither.
+pub(crate) async fn replace(caller: &Caller, id: &str, request: &RequestId, schedule: Action) -> ApiResult {
+    let gone = || ApiError::unprocessable("This post is no longer scheduled. It may have been published");
+    let key = key_of(request.as_str());
+    let before = all(caller).await?;
+    let is_retry = before.iter().any(|one| one.key == key);
+    let Some(old) = before.into_iter().find(|one| ids::of_timestamp(one.created) == id && one.key != key) else {
+        return if is_retry { created_by(caller, request).await } else { Err(gone()) };
+    };
+
+    perform_as(caller, request, schedule).await?;
+    match caller.client.cancel_scheduled(old.key, old.value).await {
+        Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownPost => {
+            if let Some(new) = all(caller).await?.into_iter().find(|one| one.key == key) {
+                caller.client.cancel_scheduled(new.key, new.value).await?;
+            }
+            return Err(gone());
+        }
+        cancelled => cancelled?,
+    }
+    created_by(caller, request).await
 }
 
 async fn list(User(caller): User, uri: Uri, Params(params): Params<PageParams>) -> ApiResult {

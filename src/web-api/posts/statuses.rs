@@ -56,6 +56,7 @@ pub(crate) fn routes() -> ApiRoutes {
         .post("/api/gaggle/statuses/{id}/share", Scope("write:statuses"), share)
         .get("/api/v1/statuses/{id}/history", Scope("read:statuses"), history)
         .get("/api/v1/statuses/{id}/source", Scope("read:statuses"), source)
+        .post("/api/gaggle/scheduled_statuses/{id}/replace", Scope("write:statuses"), replace_scheduled)
         .post("/api/gaggle/statuses/preview", Scope("write:statuses"), preview)
 }
 
@@ -113,6 +114,7 @@ async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
 }
 
 type AllParams = (StatusParams, AttachmentParams, PollParams, QuoteParams);
+type NewParams = (AllParams, ScheduleParams);
 
 /// The parameters of a new or edited post.
 #[derive(Default, Deserialize)]
@@ -265,13 +267,30 @@ async fn check_mentions(
     Ok(Some((StatusCode::UNPROCESSABLE_ENTITY, json(&body)?).into_response()))
 }
 
-async fn create(
-    User(mut caller): User,
+async fn create(User(caller): User, headers: HeaderMap, Params(params): Params<NewParams>) -> ApiResult {
+    publish(caller, &headers, params, None).await
+}
+
+/// Gives a scheduled post another content, and with that another id.
+async fn replace_scheduled(
+    User(caller): User,
+    Path(id): Path<String>,
     headers: HeaderMap,
-    Params(((params, media, poll, quote), schedule)): Params<(AllParams, ScheduleParams)>,
+    Params(params): Params<NewParams>,
+) -> ApiResult {
+    params.1.time(&caller)?.ok_or_else(|| ApiError::invalid("scheduled_at must be in the future"))?;
+    publish(caller, &headers, params, Some(&id)).await
+}
+
+/// Publishes or schedules a post. `replaced` is the id of the scheduled post that it replaces.
+async fn publish(
+    mut caller: Caller,
+    headers: &HeaderMap,
+    ((params, media, poll, quote), schedule): NewParams,
+    replaced: Option<&str>,
 ) -> ApiResult {
     let later = schedule.time(&caller)?;
-    let request = request_id(&caller.client, &headers);
+    let request = request_id(&caller.client, headers);
     let media = media.choices(caller.gateway.attachments_max())?;
     let parent = params.in_reply_to_id.as_deref().map(post_ref).transpose()?;
     let quoted = quote.quoted()?;
@@ -313,7 +332,11 @@ async fn create(
     let defaults = Defaults { sensitive: params.sensitive.is_none() };
     let draft = Draft { post, parent, quote: quoted, media, defaults: Some(defaults) };
     if let Some(at) = later {
-        perform_as(&caller, &request, Action::Schedule(draft, at)).await?;
+        let schedule = Action::Schedule(draft, at);
+        if let Some(id) = replaced {
+            return Box::pin(scheduled::replace(&caller, id, &request, schedule)).await;
+        }
+        perform_as(&caller, &request, schedule).await?;
         return scheduled::created_by(&caller, &request).await;
     }
     let post = match perform_as(&caller, &request, Action::Publish(draft)).await {

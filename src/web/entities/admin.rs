@@ -8,7 +8,7 @@ use crate::entities::dates::{time, wall_time};
 use crate::entities::{role, site, status};
 use crate::ids;
 use gaggle_base::time::{Hlc, Wall};
-use gaggle_client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, SiteInfo};
+use gaggle_client::v2::admin_model::{AccountView, EventView, ModeratedPost, Report, ReportView, Rule, SiteInfo};
 use gaggle_client::v2::{Calendar, Profile, SitePictures, operator_id};
 
 /// The `Admin::Account` entity. The list of accounts adds their addresses.
@@ -79,7 +79,10 @@ pub fn report(id: Hlc, view: &ReportView, with: &Lookups<'_>) -> Value {
         Some(status)
     };
     let classification = view.triage.classification.as_ref().unwrap_or(&view.report.classification);
-    let rules = with.info.rules().filter(|rule| classification.rules.contains(&rule.id));
+    let rules = classification.rules.iter().enumerate().filter_map(|(at, &id)| {
+        let as_reported = || Some(Rule { id, text: classification.wordings.as_ref()?.get(at)? });
+        with.info.rules().find(|rule| rule.id == id).or_else(as_reported)
+    });
     json!({
         "id": ids::of_timestamp(id),
         "action_taken": view.triage.resolved.is_some(),

@@ -60,6 +60,8 @@ pub fn details(one: &Notification, accounts: &Accounts) -> Option<Map<String, Va
             ("wave", json!({"id": if notice.about.is_empty() { &id } else { &notice.about }, "accounts": accounts}))
         }
         Subject::Appeal { .. } => ("appeal", json!({"id": id, "acct": notice.about})),
+        Subject::Unpublished => return Some(Map::new()),
+        Subject::Unsent { invitee } => ("invitee", json!(invitee)),
     };
     Some(Map::from_iter([(key.to_owned(), entity)]))
 }

@@ -26,6 +26,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
 use crate::hosting::services::{Service, Watched};
+use crate::oauth::mail;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};
@@ -145,6 +146,11 @@ impl Runner {
         }
         let Some(begun) = begin(self.gateway.client().cluster_time(), &job, self.me) else {
             tracing::warn!(job = %job.task.key(), attempts = job.attempts, "a job is given up");
+            if let Task::Mail(_, message) = &job.task
+                && let Err(error) = mail::give_up(&self.gateway.client(), &job.task, message).await
+            {
+                tracing::warn!(%error, "cannot tell the sender of an e-mail that it is given up");
+            }
             self.store(&job.task, None).await;
             return;
         };

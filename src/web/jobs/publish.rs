@@ -1,13 +1,14 @@
 //! Publishes a scheduled post, and then removes its record. Any gateway can repeat every step.
 
+use crate::failures;
 use gaggle_base::id::UserId;
-use gaggle_client::v2::{Attachment, Client, Collection, NewPost, Operation, RecordKey, Value};
+use gaggle_client::v2::site_notice::Subject;
+use gaggle_client::v2::{Attachment, Client, Collection, NewPost, Operation, RecordKey, Value, key_of};
 use gaggle_client::{ClientError, ErrorCode};
 use gaggle_engine::jobs::{ScheduledPost, Task};
 
 /// The errors that a later attempt would get too.
-const PERMANENT: [ErrorCode; 4] =
-    [ErrorCode::BadRequest, ErrorCode::Blocked, ErrorCode::UnknownPost, ErrorCode::UnknownUser];
+const PERMANENT: [ErrorCode; 3] = [ErrorCode::BadRequest, ErrorCode::Blocked, ErrorCode::UnknownUser];
 
 /// `client` acts as the operators.
 pub(super) async fn run(client: &Client, owner: UserId, key: UserId) -> Result<(), ClientError> {
@@ -26,6 +27,9 @@ pub(super) async fn run(client: &Client, owner: UserId, key: UserId) -> Result<(
     } else {
         let post = NewPost { attachments: Some(attachments).filter(|all| !all.is_empty()), ..scheduled.post.clone() };
         match account.write(Operation::Post(post)).id(Task::Publish(owner, key).request_id()).await {
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownPost => {
+                Some("the post that it replies to or quotes is no longer available".to_owned())
+            }
             Err(ClientError::Refused(error)) if PERMANENT.contains(&error.code) => Some(error.message),
             Err(ClientError::Refused(error)) if error.code == ErrorCode::IdReused => None,
             // It was cancelled or moved meanwhile.
@@ -37,10 +41,15 @@ pub(super) async fn run(client: &Client, owner: UserId, key: UserId) -> Result<(
         failure.truncate(failure.floor_char_boundary(ScheduledPost::FAILURE_BYTES_MAX));
         let failed =
             ScheduledPost { failure: Some(failure), created: scheduled.created.or(Some(written)), ..scheduled.clone() };
+        // The notice comes first, because the job ends with the record.
+        let notice = key_of(format!("unpublished {owner} {key} {}", scheduled.at.0));
+        failures::notify(client, owner, notice, Subject::Unpublished).await?;
         let op = Operation::set(Collection::ScheduledPost, RecordKey::Id(key), Value::of(&failed));
         match account.write_unless(ErrorCode::NotJoined, op).await {
             // An earlier attempt has published it.
-            Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownPost => {}
+            Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownPost => {
+                failures::withdraw(client, notice).await?
+            }
             result => return result,
         }
     }

@@ -238,7 +238,10 @@ fn path(notice: &NoticeView) -> &'static str {
         Subject::SignUp { .. } if notice.is_open => "/admin/invites",
         Subject::SignUp { .. } => "/admin/accounts",
         Subject::Wave { .. } => "/admin/waves",
-        Subject::Appeal { .. } | Subject::Warning { .. } | Subject::Severed { .. } => "/notifications",
+        Subject::Unpublished => "/scheduled",
+        Subject::Appeal { .. } | Subject::Warning { .. } | Subject::Severed { .. } | Subject::Unsent { .. } => {
+            "/notifications"
+        }
     }
 }
 

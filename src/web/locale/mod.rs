@@ -91,7 +91,7 @@ impl Locale {
     }
 
     /// Translates an English message by the longest key that it matches.
-    pub(crate) fn translate(self, message: &str) -> String {
+    pub fn translate(self, message: &str) -> String {
         let bare = message.strip_prefix("Validation failed: ").unwrap_or(message);
         let matches = self.catalogue().iter().filter_map(|(key, text)| Some((key.len(), text, values_in(bare, key)?)));
         let Some((_, text, values)) = matches.max() else { return message.to_owned() };

@@ -52,7 +52,17 @@ fn the_source_still_has_every_message() {
     let source = rust_below(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
     let source = String::from_iter(source.split("\\\n").map(str::trim_start));
     // The source joins some messages at these places.
-    let joints = [". ", "Log in to ", "log in with ", " must be ", ", not ", "or contact ", " ("];
+    let joints = [
+        ". ",
+        "Log in to ",
+        "log in with ",
+        " must be ",
+        ", not ",
+        "or contact ",
+        " (",
+        " can have at most ",
+        ": you use ",
+    ];
     let parts = locale("ja").catalogue().keys().flat_map(|key| pieces(key));
     let parts = String::from_iter(parts.flat_map(|(text, _)| [text, "\n"]));
     let parts = joints.iter().fold(parts, |all, joint| all.replace(joint, "\n"));

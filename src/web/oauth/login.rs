@@ -95,6 +95,13 @@ pub(super) async fn log_in(visitor: &Visitor, credentials: &Credentials, token: 
                 // The password is right, and the cluster has counted the guess.
                 Err(error) if error.has_code(MFA_REQUIRED) => {
                     let code = Box::pin(former::recovery_code(visitor, &name, second_factor)).await?;
+                    let wrong = || {
+                        oauth_error(
+                            MFA_REQUIRED,
+                            "This code is wrong or was already used. Enter the next one, or a recovery code",
+                        )
+                    };
+                    let error = if second_factor.is_empty() { error } else { wrong() };
                     return Box::pin(attempt(&code.ok_or(error)?)).await;
                 }
                 result => return result,

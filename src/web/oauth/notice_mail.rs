@@ -3,13 +3,13 @@
 use crate::entities::account::handle;
 use crate::hosting::services::smtp::Sender;
 use crate::locale::Locale;
+use crate::oauth::mail;
 use crate::retry::Retry;
 use crate::server::state::Gateway;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_client::v2::reads;
 use gaggle_client::v2::sign_up_guards::Decision;
-use gaggle_client::{ClientError, ErrorCode};
 use gaggle_protocol::model::job::Letter;
 
 /// Runs the job with the key `id`, which the entry with the timestamp `cause` has caused.
@@ -36,14 +36,11 @@ pub(crate) async fn run(gateway: &Gateway, id: UserId, user: UserId, cause: Hlc,
             let Some(old) = client.read(reads::sign_up_guards::replaced_address(user, cause)).await? else {
                 return Ok(());
             };
-            let account = match client.read(reads::admin::account(format!("~{user}"))).await {
-                Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownUser => return Ok(()),
-                account => account?.profile,
-            };
+            let Some(account) = mail::account(&client, user).await? else { return Ok(()) };
             let body = format!(
                 "This is no longer the e-mail address of @{}, so it cannot be used to log in or to reset the password.\n\n\
                  If you did not change it, ask an administrator for a reset link.",
-                handle(&account.name)
+                handle(&account.profile.name)
             );
             send(gateway, id, user, &old.address, "Your e-mail address was changed", &body).await
         }

@@ -84,6 +84,7 @@ async fn request(visitor: Visitor, Params(RequestParams { account }): Params<Req
     });
     let body = html! {
         p { (locale.text("If that account has a confirmed e-mail address, a link is on its way. At most one is sent every 15 minutes.")) }
+        p { (locale.text("A suspended account gets no link. Ask an administrator for one.")) }
         p { a href="/" { (locale.text("Back to the login page")) } }
     };
     Ok(page(locale, "Check your e-mail", &body))

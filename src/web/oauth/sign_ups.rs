@@ -67,6 +67,10 @@ pub async fn approve(staff: &Staff, sign_up: &Stored<SignUp>) -> ApiResult<()> {
     let SignUp { key, name, email, device, .. } = sign_up.value.clone();
     let operator = staff.operator();
     let Caller { gateway, base, .. } = &staff.caller;
+    let owners = operator.relationships(vec![name.to_string()]).await?;
+    if owners.iter().any(|owner| owner.user != sign_up.key) {
+        return Err(ApiError::invalid(format!("Username {name} is not available")));
+    }
     let code = typed_code()?;
     let invite = Operation::invite(&code, operator.time_in(INVITE_LIFETIME)).map_err(ApiError::internal)?;
     // The registration is the applicant's write. The audit event comes before it, so that no account is admitted unlogged.

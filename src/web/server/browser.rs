@@ -29,6 +29,11 @@ pub fn locale(headers: &HeaderMap) -> Locale {
     named_cookie(headers, "gaggle-language").and_then(Locale::preferred_in).or_else(accepted).unwrap_or_default()
 }
 
+/// The language of a request's errors. Only the web UI gets translations, because apps compare the English texts.
+pub fn locale_of_errors(headers: &HeaderMap) -> Locale {
+    if headers.contains_key("x-account") { locale(headers) } else { Locale::default() }
+}
+
 /// Whether the browser may be logged in.
 pub(crate) fn has_cookie(headers: &HeaderMap) -> bool {
     [HOST_COOKIE, COOKIE].iter().any(|name| named_cookie(headers, name).is_some())

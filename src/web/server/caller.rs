@@ -284,6 +284,14 @@ impl Caller {
         Ok(Some(Self { me: Some(me), ..caller }))
     }
 
+    /// Rejects a request that needs a higher cluster version than the present one.
+    pub async fn require(&self, capability: u16) -> ApiResult<()> {
+        if self.client.supports(capability).await? {
+            return Ok(());
+        }
+        Err(ApiError::unprocessable("This site is being upgraded. Try again when that has finished"))
+    }
+
     /// The tabs of a browser share one cookie, and a tab may still show the previous user.
     fn check_shown(&self, headers: &HeaderMap) -> ApiResult<()> {
         let shown = headers.get(ACCOUNT).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty());

@@ -101,9 +101,9 @@ async fn around_handler(State(gateway): State<Arc<Gateway>>, mut request: Reques
     let origins =
         if uri.path().starts_with("/api/") { Vec::new() } else { gateway.local_gateways.origins(request.headers()) };
     // Only the web UI sends this header. Apps may compare the English messages.
-    let locale = request.headers().contains_key("x-account").then(|| browser::locale(request.headers()));
+    let locale = browser::locale_of_errors(request.headers());
     let secured = |response| {
-        let mut response = with_security_headers(uri.path(), translated(response, locale.unwrap_or_default()));
+        let mut response = with_security_headers(uri.path(), translated(response, locale));
         local_gateways::extend_policy(&origins, response.headers_mut());
         if let Some(origin) = page {
             local_gateways::share_with(origin, response.headers_mut());

@@ -6,7 +6,6 @@ use serde_json::json;
 
 use super::start;
 use gaggle_client::v2::access::SignUp;
-use gaggle_client::v2::{Collection, Operation, RecordKey, Value};
 use gaggle_testkit::http::browser::{Browser, PASSWORD};
 use gaggle_web::ids;
 
@@ -28,10 +27,11 @@ async fn an_applicant_learns_the_decision_at_a_login_and_by_e_mail() {
     let queue = operator.records::<SignUp>().await.unwrap();
     let find = |name: &str| queue.iter().find(|one| one.value.name.as_str() == name).unwrap();
 
-    // A bulk action only removes the sign-up, and its undo puts that back.
-    for (name, value) in [("eve", Value::Off), ("dan", Value::Off), ("eve", Value::of(&find("eve").value))] {
-        operator.write(Operation::set(Collection::SignUp, RecordKey::Id(find(name).key), value)).await.unwrap();
-    }
+    let [undone, _] = ["eve", "dan"].map(|name| {
+        let form = json!({"type": "reject", "status": "pending", "account_ids": [ids::of_user(find(name).key)]});
+        ann.post("/api/gaggle/admin/bulk_actions", form).ok()
+    });
+    ann.post(&format!("/api/gaggle/admin/bulk_actions/{}/undo", undone["id"].as_str().unwrap()), json!({})).ok();
     for (name, verb) in [("bob", "approve"), ("cat", "reject")] {
         ann.post(&format!("/api/v1/admin/accounts/{}/{verb}", ids::of_user(find(name).key)), json!({})).ok();
     }

@@ -126,8 +126,14 @@ fn check_lists(ann: &App, cat: &App) {
     assert_eq!(import(&rows), json!({"added": 40, "changed": 0, "skipped": 0}));
     let rows =
         format!("#domain,#severity\n0.example,silence\nnew.example\nfriend.example\nb*d.example\n{}", ann.gateways[0]);
-    assert_eq!(import(&rows), json!({"added": 1, "changed": 0, "skipped": 3, "kept": ["0.example"]}));
-    assert_eq!(import("a.0.example,silence"), json!({"added": 0, "changed": 0, "skipped": 1, "kept": ["a.0.example"]}));
+    let mut report = import(&rows);
+    let mut reasons = gaggle_testkit::http::actions::each(&report["skipped_rows"].take(), "/reason");
+    reasons.sort();
+    assert_eq!(reasons, ["allowed", "obfuscated", "own_domain"]);
+    assert_eq!(report, json!({"added": 1, "changed": 0, "skipped": 3, "skipped_rows": null, "kept": ["0.example"]}));
+    let covered = json!([{"domain": "a.0.example", "reason": "covered"}]);
+    let report = json!({"added": 0, "changed": 0, "skipped": 1, "skipped_rows": covered, "kept": ["a.0.example"]});
+    assert_eq!(import("a.0.example,silence"), report);
     assert_eq!([list(ann, "admin/domain_blocks").len(), list(ann, "admin/domain_allows").len()], [41, 1]);
     let request = ann.agent.get(format!("http://{}{csv}", ann.gateways[0]));
     let mut response = request.header("authorization", format!("Bearer {}", ann.token)).call().unwrap();

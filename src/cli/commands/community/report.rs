@@ -49,7 +49,7 @@ impl UserCommand for Report {
             Category::Other => admin_model::Category::Other,
         };
         let id = self.request.id(session.client());
-        let classification = Classification { category, rules: Vec::new() };
+        let classification = Classification { category, ..Classification::default() };
         let post = session.post_for(&id, &self.post).await?;
         let report = admin_model::Report { account: post.author, posts: vec![post.clone()], comment, classification };
         if report.check_length().is_err() {

@@ -11,6 +11,7 @@ use crate::social::moderation;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::names;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
 use crate::social::tables::{calendar, journal, records};
@@ -58,7 +59,10 @@ impl Census<'_> {
             Metric::NewUsers => within_days(self.count(accounts.filter_map(registered))),
             Metric::OpenedReports => within_days(self.count(reports(view, |filed, _, _| Some(filed)))),
             Metric::ResolvedReports => within_days(self.count(reports(view, |_, _, triage| Some(triage.resolved?.1)))),
-            Metric::InstanceAccounts => self.count(accounts.filter_map(registered)),
+            Metric::InstanceAccounts => {
+                let is_counted = |user: &UserId| is_active(user) || names::is_remote(view.rows, *user);
+                self.count(accounts.filter(is_counted).filter_map(registered))
+            }
             Metric::InstanceReports => {
                 self.count(reports(view, |filed, about, _| self.accounts.contains(&about).then_some(filed)))
             }

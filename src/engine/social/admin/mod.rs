@@ -30,13 +30,15 @@ use gaggle_protocol::model::record::{Value, operator_id};
 use gaggle_protocol::model::requests::admin_views::{EventView, Listing};
 use gaggle_protocol::model::requests::query::{AdminQuery, TimeRange};
 use gaggle_protocol::model::requests::response::QueryResponse;
-use gaggle_protocol::model::users::admin::{Event, Role};
+use gaggle_protocol::model::users::admin::{Event, ISSUE_INVITE, Role};
 
 /// Evaluates a query. `user` is the account that the request acts for.
 pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<QueryResponse, Refusal> {
     if user != operator_id() && roles::of(view, user).is_none() {
         return Err(roles::needs(Role::Moderator));
     }
+    // Entries about a moderator have the staff's notes, and lead to the reporters.
+    let withheld = (roles::of(view, user) == Some(Role::Moderator)).then_some(user);
     Ok(QueryResponse::Value(match query {
         AdminQuery::Site => Value::of(&annotate(view.rows, site::read(view))),
         AdminQuery::Account(name) => {
@@ -47,7 +49,7 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         AdminQuery::ReportsAt(filter, range, now) => {
             Value::of(&annotate(view.rows, fit(reports::list(view, filter, *range, *now))))
         }
-        AdminQuery::Log(range) => Value::of(&log(view, *range)),
+        AdminQuery::Log(range) => Value::of(&log(view, *range, withheld)),
         AdminQuery::Removed(moderator, range) => {
             Value::of(&annotate(view.rows, fit(posts::removed(view, *moderator, *range))))
         }
@@ -58,6 +60,9 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
         AdminQuery::SelectedIds(wanted, range) => Value::of(&selection::ids(view, wanted, *range)?),
         AdminQuery::Invitations(users) => Value::of(&selection::invitations(view, users)),
         AdminQuery::Applicant(after) => Value::of(&selection::applicant(view, *after)),
+        AdminQuery::History(account, _) if withheld == Some(*account) => {
+            Value::of(&Listing::<EventView> { found: Vec::new(), is_full: false })
+        }
         AdminQuery::History(account, range) => Value::of(&history::page(view, *account, *range)),
         AdminQuery::Metrics(all, domain, days) => Value::of(&metrics::read(view, all, domain.as_deref(), *days)),
         AdminQuery::ServerPosts(domain) => Value::of(&annotate(view.rows, fit(metrics::newest_posts(view, domain)))),
@@ -75,10 +80,15 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &AdminQuery) -> Result<Q
     }))
 }
 
-fn log(view: View<'_>, range: TimeRange) -> Listing<EventView> {
+/// One page of the audit log, without what others have done about one account.
+fn log(view: View<'_>, range: TimeRange, withheld: Option<UserId>) -> Listing<EventView> {
     let name = |user: Option<UserId>| names::shown_name(view.rows, user?);
     journal::page(view, Collection::AuditLog, range, |_, record| {
         let event: Event = record.value.get()?;
+        let is_withheld = withheld.is_some() && event.account == withheld && event.by != withheld;
+        if is_withheld || event.action == ISSUE_INVITE {
+            return None;
+        }
         Some(EventView { by: name(event.by), account: name(event.account), event })
     })
 }

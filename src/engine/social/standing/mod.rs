@@ -24,7 +24,7 @@ use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::requests::standing_query::StandingQuery;
 use gaggle_protocol::model::users::admin::Role;
 use gaggle_protocol::model::users::standing::Tie;
-use gaggle_protocol::model::users::strike::{Appeal, Decision, Strike};
+use gaggle_protocol::model::users::strike::{Appeal, Decision, Measure, Strike};
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::Strike, Id, large::<Strike>(), Operators, Private, Always(MODERATION))
@@ -94,6 +94,10 @@ pub(crate) fn read(view: View<'_>, user: UserId, query: &StandingQuery) -> Resul
         StandingQuery::Causes(accounts) => {
             let accounts = accounts.iter().take(causes::ACCOUNTS_MAX);
             Value::of(&Vec::from_iter(accounts.map(|account| causes::describe(view.unbounded(), *account))))
+        }
+        StandingQuery::Warnings(account) => {
+            let all = strikes::newest(view.unbounded(), *account).into_iter();
+            Value::of(&Vec::from_iter(all.filter(|one| one.strike.measure == Measure::Warn)))
         }
         StandingQuery::FollowCounts(accounts) => Value::of(&severance::count(view, accounts)),
         StandingQuery::RemovedMedia(range) => {

@@ -104,7 +104,7 @@ fn a_takeover_has_its_golden_bytes() {
             Value::of(&FederationSite { url: "u".into(), key: vec![1], handle_domain: None, takeover }),
         ),
         sample("FormerKey", Value::of(&FormerKey { key: vec![1, 2] })),
-        sample("Totp", Value::of(&Totp { secret: vec![1], former_codes: Some(vec!["h".into()]) })),
+        sample("Totp", Value::of(&Totp { former_codes: Some(vec!["h".into()]), ..Totp::new(vec![1]) })),
         sample("NewPost", Value::of(&NewPost { former, ..NewPost::new("a".parse().unwrap()) })),
         sample("PostExtension", Value::of(&PostExtension { former, ..PostExtension::default() })),
         sample("Aliases", Value::of(&FederationQuery::Aliases(vec![user()]))),

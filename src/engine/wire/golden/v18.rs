@@ -5,6 +5,7 @@ use super::{check, host, process, sample};
 use crate::replica::cutoff;
 use crate::replica::payload::Payload as _;
 use gaggle_base::error::{Reason, Refusal};
+use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 use gaggle_protocol::model::collection::Collection;
@@ -18,8 +19,13 @@ use gaggle_protocol::model::requests::command::{Action, PostRef};
 use gaggle_protocol::model::requests::dated::{Dated, DatedWrite};
 use gaggle_protocol::model::requests::query::{Scope, Timeline};
 use gaggle_protocol::model::requests::response::PostDetails;
+use gaggle_protocol::model::requests::standing_query::StandingQuery;
+use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::Relationship;
+use gaggle_protocol::model::users::admin::{Category, Classification};
+use gaggle_protocol::model::users::bulk::{BulkOutcome, Skip};
 use gaggle_protocol::model::users::preferences::WebVisibility;
+use gaggle_protocol::model::users::site_notice::Subject;
 use gaggle_protocol::wire::event_states::{OutsideService, State};
 
 #[test]
@@ -110,4 +116,20 @@ fn the_kinds_of_errors_alarms_and_events_have_their_golden_bytes() {
         samples.push(sample(&format!("State.{number}"), Value::of(&state)));
     }
     check("wire-18-kinds.txt", samples);
+}
+
+#[test]
+fn outcomes_have_their_golden_bytes() {
+    let user = UserId([9; 16]);
+    let rules = Classification { category: Category::Violation, rules: vec![7], wordings: Some(vec!["a".into()]) };
+    let outcome = BulkOutcome { changed: vec!["a".into()], skipped: Skip::ALL.map(|why| ("b".into(), why)).into() };
+    let samples = [
+        ("Subject.Unpublished", Value::of(&Subject::Unpublished)),
+        ("Subject.Unsent", Value::of(&Subject::Unsent { invitee: Some("a@b".into()) })),
+        ("Totp.Salted", Value::of(&Totp { salt: Some(user), ..Totp::new(vec![1]) })),
+        ("Classification.Worded", Value::of(&rules)),
+        ("BulkOutcome", Value::of(&outcome)),
+        ("StandingQuery.Warnings", Value::of(&StandingQuery::Warnings(user))),
+    ];
+    check("wire-18-outcomes.txt", samples.into_iter().map(|(name, value)| sample(name, value)).collect());
 }

@@ -46,4 +46,7 @@ pub enum StandingQuery {
     /// The numbers of follows by and of these accounts.
     #[n(10)]
     FollowCounts(#[n(0)] Vec<UserId>),
+    /// The warnings among an account's newest strikes. Since cluster version 18.
+    #[n(11)]
+    Warnings(#[n(0)] UserId),
 }

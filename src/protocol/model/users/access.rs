@@ -63,6 +63,9 @@ pub struct Totp {
     /// The bcrypt hashes of the unused recovery codes of a former server. Each stands for the code with its index.
     #[n(1)]
     pub former_codes: Option<Vec<String>>,
+    /// Makes its recovery codes differ from earlier ones. Since cluster version 18.
+    #[n(2)]
+    pub salt: Option<UserId>,
 }
 
 /// An account's e-mail address.

@@ -37,6 +37,9 @@ impl Role {
     }
 }
 
+/// The action of an event that only ties an e-mailed invite to its sender. Each attempt has one, so the log omits them.
+pub const ISSUE_INVITE: &str = "issue_invite";
+
 /// An entry of the audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
@@ -126,6 +129,9 @@ pub struct Classification {
     /// The ids of the rules.
     #[n(1)]
     pub rules: Vec<u32>,
+    /// The start of each rule's text, which admins may reword later. Since cluster version 18.
+    #[n(2)]
+    pub wordings: Option<Vec<String>>,
 }
 
 /// A report, as a record of the account that filed it. It never changes.

@@ -101,6 +101,57 @@ pub struct BulkView {
     /// The number of staff accounts that its undo has not restored, if there are any. A higher role can undo it again.
     #[n(6)]
     pub kept: Option<u32>,
+    /// The number of accounts that it has passed without a change, if there are any.
+    #[n(7)]
+    pub skipped: Option<u32>,
+    /// Its first accounts by their outcome. A list of actions omits this.
+    #[n(8)]
+    pub outcome: Option<BulkOutcome>,
+}
+
+/// Why an action has left an account as it was.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize)]
+#[cbor(index_only)]
+#[serde(rename_all = "snake_case")]
+pub enum Skip {
+    /// Its role is not lower than that of the action's author.
+    #[n(0)]
+    Role,
+    #[n(1)]
+    Deleted,
+    /// A thief may still have its password.
+    #[n(2)]
+    Locked,
+    /// Staff have decided about it since the action was ordered.
+    #[n(3)]
+    Overruled,
+    /// It has no sanction that staff could lift.
+    #[n(4)]
+    Unsanctioned,
+}
+
+impl Skip {
+    pub const ALL: [Self; 5] = [Self::Role, Self::Deleted, Self::Locked, Self::Overruled, Self::Unsanctioned];
+
+    /// The key of the accounts that were skipped for this reason in the part that starts at a position.
+    pub fn key(self, action: UserId, start: u32) -> UserId {
+        key_of(format!("{action} {start} skipped {}", self as u8))
+    }
+
+    /// The key of an action's number of skipped accounts.
+    pub fn count_key(action: UserId) -> UserId {
+        key_of(format!("{action} skipped"))
+    }
+}
+
+/// The names of the first accounts that an action has changed, and of the first that it has skipped.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct BulkOutcome {
+    #[n(0)]
+    pub changed: Vec<String>,
+    #[n(1)]
+    pub skipped: Vec<(String, Skip)>,
 }
 
 /// The key of the part of an action's list that starts at this position.

@@ -89,6 +89,16 @@ pub enum Subject {
         #[n(0)]
         account: UserId,
     },
+    /// A scheduled post of the addressee was rejected when it was due. Since cluster version 18, like the next.
+    #[n(6)]
+    Unpublished,
+    /// An e-mail that the addressee has asked for could not be sent.
+    #[n(7)]
+    Unsent {
+        /// The address, if it was an invite. Otherwise it was the confirmation of the addressee's own.
+        #[n(0)]
+        invitee: Option<String>,
+    },
 }
 
 impl Subject {
@@ -101,6 +111,8 @@ impl Subject {
             Self::Severed { .. } => "severed_relationships",
             Self::Wave { .. } => "admin.wave",
             Self::Appeal { .. } => "admin.appeal",
+            Self::Unpublished => "scheduled_status.failed",
+            Self::Unsent { .. } => "email.failed",
         }
     }
 }
@@ -147,6 +159,15 @@ impl NoticeView {
                 ("Possible spam wave", format!("New accounts that sent the same unsolicited post so far: {accounts}"))
             }
             Subject::Appeal { .. } => ("New appeal", format!("{about} appeals against a decision")),
+            Subject::Unpublished => {
+                ("A scheduled post was not published", "It waits among your scheduled posts".to_owned())
+            }
+            Subject::Unsent { invitee: Some(to) } => {
+                ("An invite was not sent", format!("The mail server did not take {to}"))
+            }
+            Subject::Unsent { invitee: None } => {
+                ("Your address could not be confirmed", "The mail server did not take it".to_owned())
+            }
         }
     }
 }

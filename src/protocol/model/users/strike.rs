@@ -70,6 +70,13 @@ impl Strike {
         Self { mail: base.map(str::to_owned), ..self }
     }
 
+    /// The text of an e-mail about a decision, for a user whose login is disabled or locked.
+    pub fn letter_without_login(subject: &str, base: &str) -> String {
+        format!(
+            "{subject}.\n\nYou cannot log in at present. To object, contact the staff of this site:\n\n{base}/about\n"
+        )
+    }
+
     /// The key of a strike. It starts with the account, so that one scan finds that account's strikes.
     pub fn key(account: UserId, seed: impl AsRef<[u8]>) -> UserId {
         let mut key = key_of(seed);
@@ -112,7 +119,7 @@ pub struct StrikeView {
     /// The name of its account.
     #[n(3)]
     pub name: String,
-    /// Whether its sanction has held ever since. A warning holds until an appeal is approved.
+    /// Whether its sanction has held ever since. A warning holds until it is withdrawn, or an appeal is approved.
     #[n(4)]
     pub is_in_force: bool,
     /// The text of the removed post, unless that is deleted.

@@ -14,7 +14,7 @@ const RECOVERY_CODES: u8 = 10;
 impl Totp {
     /// A second factor with the usual recovery codes.
     pub fn new(secret: Vec<u8>) -> Self {
-        Self { secret, former_codes: None }
+        Self { secret, former_codes: None, salt: None }
     }
 
     fn code(&self, step: u64) -> String {
@@ -35,8 +35,9 @@ impl Totp {
     /// passes the second factor.
     pub fn recovery_codes(&self) -> impl Iterator<Item = String> {
         let count = self.former_codes.as_ref().map_or(usize::MAX, Vec::len);
-        (0..RECOVERY_CODES).take(count).map(|number| {
-            let bytes = blake3::derive_key("gaggle recovery code", &[&self.secret[..], &[number]].concat());
+        let salt = self.salt.as_ref().map_or(&[][..], |salt| &salt.0);
+        (0..RECOVERY_CODES).take(count).map(move |number| {
+            let bytes = blake3::derive_key("gaggle recovery code", &[&self.secret[..], &[number], salt].concat());
             BASE32_NOPAD.encode(&bytes[..10]).to_lowercase()
         })
     }

@@ -84,7 +84,9 @@ pub(crate) fn jobs(view: View<'_>) -> Vec<Job> {
 
 /// An action, and the time at which it was ordered.
 pub(crate) fn read(view: View<'_>, id: UserId) -> Option<(Hlc, BulkView)> {
-    State::load(view, id).map(|state| (state.ordered, state.into_view(view)))
+    let state = State::load(view, id)?;
+    let outcome = Some(state.outcome(view));
+    Some((state.ordered, BulkView { outcome, ..state.into_view(view) }))
 }
 
 /// One page of the actions, or of those with a subject.

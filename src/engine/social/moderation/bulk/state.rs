@@ -1,14 +1,25 @@
-//! The progress of a bulk action.
+//! The progress and the outcome of a bulk action.
 
+use std::collections::BTreeMap;
+
+use crate::replica::keys::Timestamp;
 use crate::social::moderation::causes::{History, Write};
+use crate::social::tables::names;
 use crate::social::tables::scan::Ids;
 use crate::social::tables::view::View;
+use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{RecordKey, operator_id};
-use gaggle_protocol::model::users::bulk::{BulkAction, BulkUndo, BulkView, Measure, Pass};
+use gaggle_protocol::model::users::access::SignUp;
+use gaggle_protocol::model::users::bulk::{
+    BulkAction, BulkOutcome, BulkUndo, BulkView, Measure, PART_ACCOUNTS, Pass, Skip, part_key,
+};
 use gaggle_protocol::model::users::sanction::{Source, Step};
+
+/// The changed accounts that an outcome names, and the skipped ones.
+const NAMED_MAX: usize = 100;
 
 /// All that is stored of an action, except its accounts.
 pub(crate) struct State {
@@ -19,6 +30,7 @@ pub(crate) struct State {
     begun: u32,
     applied: u32,
     undone: u32,
+    pub(super) skipped: u32,
 }
 
 impl State {
@@ -35,6 +47,7 @@ impl State {
             begun: position(id),
             applied: position(Pass::Apply.progress_key(id)),
             undone: position(Pass::Undo.progress_key(id)),
+            skipped: position(Skip::count_key(id)),
         })
     }
 
@@ -81,8 +94,50 @@ impl State {
         let total = self.action.total;
         let done = self.next().map_or(total, |(_, position)| position);
         let kept = u32::try_from(self.kept(view).len()).ok().filter(|kept| *kept > 0);
-        BulkView { id: self.id, order: self.action.order, total, done, is_undone, is_finished, kept }
+        let skipped = (self.skipped > 0).then_some(self.skipped);
+        BulkView {
+            id: self.id,
+            order: self.action.order,
+            total,
+            done,
+            is_undone,
+            is_finished,
+            kept,
+            skipped,
+            outcome: None,
+        }
     }
+
+    /// The first of the accounts that it has passed.
+    pub(super) fn outcome(&self, view: View<'_>) -> BulkOutcome {
+        let listed = |key| accounts_under(view, key).unwrap_or_default();
+        let name = |user| names::shown_name(view.rows, user).or_else(|| self.applicant_name(view, user));
+        let mut outcome = BulkOutcome::default();
+        for start in (0..self.applied).step_by(to_usize(PART_ACCOUNTS)) {
+            if outcome.changed.len() >= NAMED_MAX && outcome.skipped.len() >= NAMED_MAX.min(to_usize(self.skipped)) {
+                break;
+            }
+            let with_reason = |why: Skip| listed(why.key(self.id, start)).into_iter().map(move |user| (user, why));
+            let skipped = BTreeMap::from_iter(Skip::ALL.into_iter().flat_map(with_reason));
+            let changed = listed(part_key(self.id, start)).into_iter().filter(|user| !skipped.contains_key(user));
+            outcome.changed.extend(changed.take(NAMED_MAX - outcome.changed.len()).filter_map(name));
+            let skipped = skipped.into_iter().take(NAMED_MAX - outcome.skipped.len());
+            outcome.skipped.extend(skipped.filter_map(|(user, why)| Some((name(user)?, why))));
+        }
+        outcome
+    }
+
+    /// The name of a sign-up that it has rejected, until that is purged.
+    fn applicant_name(&self, view: View<'_>, user: UserId) -> Option<String> {
+        let before = Timestamp::first_of(self.ordered);
+        let (_, row) = view.record_before(operator_id(), Collection::SignUp, &RecordKey::Id(user), before)?;
+        Some(row.record.value.get::<SignUp>()?.name.to_string())
+    }
+}
+
+/// A part of an action's accounts.
+pub(super) fn accounts_under(view: View<'_>, key: UserId) -> Option<Vec<UserId>> {
+    view.value(operator_id(), Collection::BulkPart, &RecordKey::Id(key)).get()
 }
 
 /// The bulk action that has made a write of a sanction.

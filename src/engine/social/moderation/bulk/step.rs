@@ -2,7 +2,9 @@
 //!
 //! An action is one more step among an account's [causes], and its undo revokes that step.
 
-use super::state::{State, action_of};
+use std::ops::Range;
+
+use super::state::{State, accounts_under, action_of};
 use crate::replica::rows::Walk;
 use crate::social::moderation::causes::{self, History};
 use crate::social::moderation::{self, roles};
@@ -14,8 +16,8 @@ use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::record::{Record, RecordKey, Value, operator_id};
 use gaggle_protocol::model::requests::credentials::step_id;
 use gaggle_protocol::model::requests::query::TimeRange;
-use gaggle_protocol::model::users::admin::{Category, Report, Triage};
-use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, Pass, part_key};
+use gaggle_protocol::model::users::admin::{Category, Event, Report, Triage};
+use gaggle_protocol::model::users::bulk::{Measure, PART_ACCOUNTS, Pass, Skip, part_key};
 use gaggle_protocol::model::users::sanction::{Source, Step};
 use gaggle_protocol::model::users::strike::{self, Strike};
 
@@ -41,7 +43,10 @@ pub(crate) fn plan(view: View<'_>, state: &State, command: &RequestId) -> Vec<Wr
         // The action's own key has the end of the last part that was begun.
         part.progress(state.id, end);
     }
-    part.handle(accounts);
+    let skipped = part.handle(accounts);
+    if pass == Pass::Apply {
+        part.note_skipped(start..end, &skipped);
+    }
     part.progress(pass.progress_key(state.id), end);
     part.writes
 }
@@ -68,7 +73,7 @@ pub(super) fn has_lost_applicants(view: View<'_>, state: &State) -> bool {
 }
 
 fn accounts_at(view: View<'_>, state: &State, start: u32) -> Option<Vec<UserId>> {
-    view.value(operator_id(), Collection::BulkPart, &RecordKey::Id(part_key(state.id, start))).get()
+    accounts_under(view, part_key(state.id, start))
 }
 
 struct Part<'a> {
@@ -80,27 +85,66 @@ struct Part<'a> {
 }
 
 impl Part<'_> {
-    fn handle(&mut self, mut accounts: Vec<UserId>) {
-        let view = self.view;
+    /// Returns the accounts that it has skipped.
+    fn handle(&mut self, accounts: Vec<UserId>) -> Vec<(UserId, Skip)> {
+        let mut changed = Vec::new();
+        let mut skipped = Vec::new();
+        for user in accounts {
+            match self.change(user) {
+                Ok(()) => changed.push(user),
+                Err(why) => skipped.push((user, why)),
+            }
+        }
+        if self.imposes() && !changed.is_empty() {
+            self.reports(&changed);
+        }
+        skipped
+    }
+
+    fn imposes(&self) -> bool {
+        matches!(self.state.action.order.measure, Measure::Suspend | Measure::Silence)
+    }
+
+    fn change(&mut self, user: UserId) -> Result<(), Skip> {
         let state = self.state;
         let by =
             state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(state.action.order.by, |(_, undo)| undo.by);
-        let fits = |user| names::registration(view.rows, user).is_some() == state.sanction().is_some();
-        accounts.retain(|user| fits(*user) && outranks(view, by, *user));
-        let imposes = matches!(state.action.order.measure, Measure::Suspend | Measure::Silence);
-        for &user in &accounts {
-            match state.sanction() {
-                Some(collection) if self.pass == Pass::Undo => self.revoke(collection, user),
-                Some(collection) if imposes => self.impose(collection, user),
-                Some(collection) => self.lift(collection, user),
-                None => {
-                    self.clear(user, Collection::Password, RecordKey::Own);
-                    self.clear(operator_id(), Collection::SignUp, RecordKey::Id(user));
-                }
+        // An applicant may have been approved meanwhile.
+        if names::registration(self.view.rows, user).is_some() != state.sanction().is_some() {
+            return Err(Skip::Overruled);
+        }
+        if !outranks(self.view, by, user) {
+            return Err(Skip::Role);
+        }
+        match state.sanction() {
+            Some(collection) if self.pass == Pass::Undo => self.revoke(collection, user),
+            Some(collection) if self.imposes() => self.impose(collection, user)?,
+            Some(collection) => self.lift(collection, user)?,
+            None => {
+                self.clear(user, Collection::Password, RecordKey::Own);
+                self.clear(operator_id(), Collection::SignUp, RecordKey::Id(user));
             }
         }
-        if imposes && !accounts.is_empty() {
-            self.reports(&accounts);
+        Ok(())
+    }
+
+    /// Stores whom a part has skipped. The last part logs their number, because the action's own entry counts them too.
+    fn note_skipped(&mut self, part: Range<u32>, skipped: &[(UserId, Skip)]) {
+        let State { id, action, .. } = self.state;
+        for why in Skip::ALL {
+            let accounts = Vec::from_iter(skipped.iter().filter(|(_, one)| *one == why).map(|(user, _)| *user));
+            if !accounts.is_empty() {
+                let key = RecordKey::Id(why.key(*id, part.start));
+                self.push(operator_id(), Collection::BulkPart, key, Value::of(&accounts));
+            }
+        }
+        let count = self.state.skipped.saturating_add(u32::try_from(skipped.len()).unwrap_or(u32::MAX));
+        if !skipped.is_empty() {
+            self.progress(Skip::count_key(*id), count);
+        }
+        if part.end == action.total && count > 0 {
+            let event = Event { by: action.order.by, ..Event::new("skip_accounts").detail(count.to_string()) };
+            self.push(operator_id(), Collection::AuditLog, RecordKey::Id(Skip::count_key(*id)), Value::of(&event));
         }
     }
 
@@ -133,13 +177,12 @@ impl Part<'_> {
         history.unrevoked().rfind(is_later).map(|write| write.step)
     }
 
-    fn impose(&mut self, collection: Collection, user: UserId) {
+    fn impose(&mut self, collection: Collection, user: UserId) -> Result<(), Skip> {
         let rows = self.view.rows;
         let history = History::load(self.view.rows, collection, user);
-        if matches!(self.later_decision(&history), Some(Step::Lift(_)))
-            || moderation::check_not_deleted(rows, user).is_err()
-        {
-            return;
+        moderation::check_not_deleted(rows, user).map_err(|_| Skip::Deleted)?;
+        if matches!(self.later_decision(&history), Some(Step::Lift(_))) {
+            return Err(Skip::Overruled);
         }
         self.push(operator_id(), collection, RecordKey::Account(user), Value::On);
         let measure =
@@ -151,15 +194,20 @@ impl Part<'_> {
             let strike = Value::of(&Strike::new(user, measure, &self.state.action.order.text));
             self.push(operator_id(), Collection::Strike, RecordKey::Id(Strike::key(user, self.state.id.0)), strike);
         }
+        Ok(())
     }
 
-    fn lift(&mut self, collection: Collection, user: UserId) {
+    fn lift(&mut self, collection: Collection, user: UserId) -> Result<(), Skip> {
         let history = History::load(self.view.rows, collection, user);
-        // A thief may still have its password.
-        let is_stolen = collection == Collection::Suspend && moderation::lock::is_set(self.view.rows, user, &history);
-        if history.by_staff_since().is_some() && self.later_decision(&history).is_none() && !is_stolen {
-            self.push(operator_id(), collection, RecordKey::Account(user), Value::Off);
+        history.by_staff_since().ok_or(Skip::Unsanctioned)?;
+        if self.later_decision(&history).is_some() {
+            return Err(Skip::Overruled);
         }
+        if collection == Collection::Suspend && moderation::lock::is_set(self.view.rows, user, &history) {
+            return Err(Skip::Locked);
+        }
+        self.push(operator_id(), collection, RecordKey::Account(user), Value::Off);
+        Ok(())
     }
 
     /// Revokes the steps of all undone actions.
@@ -178,6 +226,13 @@ impl Part<'_> {
                 id,
                 record: Record { collection, key: key.clone(), value },
             });
+        }
+        // The notification of its strike would still tell of the sanction.
+        let strike = RecordKey::Id(Strike::key(user, self.state.id.0));
+        for collection in [Collection::Warning, Collection::SiteNotice] {
+            if view.value(operator_id(), collection, &strike) != Value::Off {
+                self.push(operator_id(), collection, strike.clone(), Value::Off);
+            }
         }
     }
 

@@ -20,7 +20,7 @@ pub(super) fn samples() -> Vec<Sample> {
         account: user(),
         posts: vec![PostId { author: user(), request: "a".parse().unwrap() }],
         comment: "hé".into(),
-        classification: Classification { category: Category::Violation, rules: vec![7] },
+        classification: Classification { category: Category::Violation, rules: vec![7], wordings: None },
     };
     let triage = Triage { resolved: Some((user(), Hlc(400))), assigned: Some(user()), classification: None };
     let id = || RecordKey::Id(user());
