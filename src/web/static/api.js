@@ -11,7 +11,8 @@ import { headersFor, inOrder, isWrite } from "./lib/writes.js";
 /** A refusal: the service has answered, and repeating would not help. */
 export class Refusal extends Error {
   constructor(status, message) {
-    super(message);
+    // Apps expect that prefix, but it tells a user nothing.
+    super(message.replace(/^Validation failed: /, "").replace(/^(an?|the|this|your?) /, (word) => word[0].toUpperCase() + word.slice(1)));
     this.status = status;
   }
 }
@@ -155,7 +156,7 @@ export async function getAll(path) {
 }
 export const get = async (path, headers) => (await request("GET", path, undefined, headers)).answer;
 export const post = async (path, body = {}, headers, until) => (await request("POST", path, body, headers, until)).answer;
-export const put = async (path, body, until) => (await request("PUT", path, body, {}, until)).answer;
+export const put = async (path, body, until, headers = {}) => (await request("PUT", path, body, headers, until)).answer;
 export const patch = async (path, body, until) => (await request("PATCH", path, body, {}, until)).answer;
 export const remove = async (path, headers, body, until) => (await request("DELETE", path, body, headers, until)).answer;
 

@@ -15,8 +15,9 @@ export function content(html, emojis, status = {}) {
 /** The same as plain text, in one line. */
 export function plain(html) {
   return new DOMParser()
-    .parseFromString(html.replace(/<\/(p|li|pre|blockquote)>|<br/g, " $&"), "text/html")
-    .body.textContent.trim();
+    .parseFromString(html.replace(/<\/?(p|li|ul|ol|pre|blockquote)\b|<br/g, " $&"), "text/html")
+    .body.textContent.replace(/ +/g, " ")
+    .trim();
 }
 
 /** The elements that are copied. None keeps an attribute but its language, so a remote post cannot use the UI's classes or actions. */

@@ -11,6 +11,9 @@ const open = new Signal(null);
 
 export const openDialog = (label, draw, isLate = false) => open.set({ label, draw, isLate, control: new AbortController() });
 
+/** Opens a dialog with something that is not shown again. A click beside it and Escape leave it open. */
+export const openPinned = (label, draw) => open.set({ label, draw, isPinned: true, control: new AbortController() });
+
 /**
  * Opens a dialog for an answer at once: one that opened later would take the keys of whoever has gone on. `draw` gets the answer, unless the
  * dialog is closed by then.
@@ -88,8 +91,8 @@ export function Dialogs({ children }) {
     ref=${show}
     aria-label=${dialog.label}
     onClose=${() => open.value === dialog && open.set(null)}
-    onMouseDown=${leave}
-    onKeyDown=${ignoreHeld}
+    onMouseDown=${dialog.isPinned ? undefined : leave}
+    onKeyDown=${(event) => (dialog.isPinned && event.key === "Escape" ? event.preventDefault() : ignoreHeld(event))}
   >
     <header>
       <h2 tabindex=${dialog.isLate && "-1"} autofocus=${dialog.isLate}>${dialog.label}</h2>

@@ -1,7 +1,7 @@
 // The keyboard: j and k go from post to post, other letters act on the one that has the focus.
 
 import { html } from "./vendor/preact-htm.js";
-import { write } from "./compose.js";
+import { write } from "./composer/open.js";
 import { openDialog } from "./dialog.js";
 import { rich, t } from "./lib/i18n.js";
 import { me } from "./me.js";

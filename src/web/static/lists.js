@@ -111,7 +111,7 @@ export class List {
       const older = this.#unknown(read);
       this.#change({ ids: [...this.state.value.ids, ...older], next: page.next, isBusy: false });
     } catch (error) {
-      this.#change({ isBusy: false, error: error.message });
+      this.#change({ isBusy: false, error: error.message, needsLogin: error.status === 401 });
     }
   }
 
@@ -316,9 +316,9 @@ const NEWS = {
   request: (count) => t("{count} new request|{count} new requests", { count }),
 };
 
-/** A list on the screen. `render` draws an item by its id, `isWanted` selects the items, and `arrange` makes rows of them. */
-export function Feed({ list, label, empty, render, noun = "post", isWanted = () => true, arrange = (ids) => ids.map((id) => ({ id })) }) {
-  const { isApart, next, isBusy, error, ...state } = useSignal(list.state);
+/** A list on the screen. `render` draws an item by its id, `isWanted` selects the items, and `arrange` makes rows of them. `forVisitors` stands for a list that needs a login. */
+export function Feed({ list, label, empty, forVisitors, render, noun = "post", isWanted = () => true, arrange = (ids) => ids.map((id) => ({ id })) }) {
+  const { isApart, next, isBusy, error, needsLogin, ...state } = useSignal(list.state);
   // Behind a gap there may be wanted items, even if none of those that wait is one.
   const [ids, waiting] = [state.ids.filter(isWanted), isApart ? state.waiting : state.waiting.filter(isWanted)];
   const end = useRef();
@@ -358,7 +358,7 @@ export function Feed({ list, label, empty, render, noun = "post", isWanted = () 
       ${arrange(ids).map(({ id, isJoined }) => html`<${Arrival} key=${id} isJoined=${isJoined} isNew=${list.arrived.has(id)}>${render(id)}<//>`)}
     </div>
     ${ids.length === 0 && !next && !isBusy && !error && html`<div class="empty">${empty}</div>`}
-    ${error && html`<p class="empty" role="alert">${error}</p>`}
+    ${error && (needsLogin ? (forVisitors ?? html`<p class="empty">${t("Log in to see this page.")}</p>`) : html`<p class="empty" role="alert">${error}</p>`)}
     <div class="end" ref=${end}>${isBusy && html`<${Placeholders} rows=${ids.length > 0 ? 1 : 5} />`}</div>
   `;
 }

@@ -3,9 +3,10 @@
 import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { PasswordField } from "./components/password.js";
+import { openDialog } from "./dialog.js";
 import { federates } from "./lib/federation.js";
 import { rich, t } from "./lib/i18n.js";
-import { SIGN_UP_STATES, findMe, logIn, loggedOut, signUp } from "./me.js";
+import { SIGN_UP_STATES, findMe, logIn, loggedOut, me, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { showAppearance } from "./settings/appearance.js";
 import { Signal, useSignal } from "./signal.js";
@@ -67,7 +68,7 @@ export function Login({ children }) {
       setBusy(false);
       if (place.value.path === "/signup" || isOldLink) go("/", { replace: true });
     } catch (refusal) {
-      setError(SIGN_UP_STATES[refusal.reason] ?? refusal.message.replace(/^Validation failed: /, ""));
+      setError(SIGN_UP_STATES[refusal.reason] ?? refusal.message);
       setBusy(false);
       if (refusal.code === "mfa_required") setNeedsSecondFactor(true);
       else event.target.elements[isNew ? "username" : "password"].focus();
@@ -146,3 +147,10 @@ export function Login({ children }) {
   </section>
     ${isPublic(instance) && children}`;
 }
+
+export const askToLogIn = () => openDialog(t("Log in"), () => html`<${Login} />`);
+
+/** Offers a visitor a login, after which the same place is shown again. */
+export const LoginOffer = () =>
+  !useSignal(me) &&
+  html`<p class="empty">${t("Members may see more here.")} <button class="quiet-button" data-action="offer-login" onClick=${askToLogIn}>${t("Log in")}</button></p>`;

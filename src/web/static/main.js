@@ -7,7 +7,8 @@ import { isReached, leaveDead } from "./api.js";
 import { ViewPlaceholder } from "./components/placeholders.js";
 import { SearchField } from "./components/search-field.js";
 import { AudienceMarks } from "./components/visibility.js";
-import { Compose, dropRefused, write, writeAgain } from "./compose.js";
+import { Compose } from "./compose.js";
+import { dropRefused, write, writeAgain } from "./composer/open.js";
 import { Dialogs } from "./dialog.js";
 import { keepForOffline } from "./home/offline.js";
 import { HOME, HomeSwitches, HomeTimeline } from "./home/view.js";
@@ -17,13 +18,13 @@ import { federates } from "./lib/federation.js";
 import { isOwnOrigin } from "./lib/gateways.js";
 import { rich, t } from "./lib/i18n.js";
 import { loadModule, onDemand } from "./lib/on-demand.js";
-import { keepPostsCurrent } from "./lib/refresh.js";
+import { keepPostsCurrent, repeatWhileVisible } from "./lib/refresh.js";
 import { Feed, listAt, useList, useOwnPosts } from "./lists.js";
 import { follow, isLive } from "./live.js";
-import { Login, findService, isPublic, service } from "./login.js";
+import { Login, LoginOffer, findService, isPublic, service } from "./login.js";
 import { findMe, leaving, me, setMe, suspension } from "./me.js";
 import { loadReading } from "./lib/reading.js";
-import { useUnreadConversations, watchConversations } from "./messages/conversations.js";
+import { reloadConversations, useUnreadConversations, watchConversations } from "./messages/conversations.js";
 import { deliver, useOutbox } from "./outbox.js";
 import { Avatar, Suggestions, richNameOf } from "./people.js";
 import { HoverCards } from "./personal/hover.js";
@@ -76,6 +77,7 @@ function Timeline({ title, path, stream, empty, isMine, children }) {
       list=${list}
       label=${title}
       empty=${empty}
+      forVisitors=${html`<${LoginOffer} />`}
       render=${(id) => html`<${Post} id=${id} />`}
     />`;
 }
@@ -302,7 +304,7 @@ function Refused() {
   return refused.map(
     (item) =>
       html`<section class="refused" role="alert" key=${item.key}>
-        <p><b>${item.isRedraft ? t("Draft of a deleted post") : t("Your post could not be sent:")}</b> ${!item.isRedraft && item.refusal} <${AudienceMarks} of=${{ visibility: item.visibility, local_only: item.localOnly, members_only: item.localOnly }} /></p>
+        <p><b>${item.isRedraft ? t("Draft of a deleted post") : item.edit || item.scheduled ? t("Your edit could not be saved:") : t("Your post could not be sent:")}</b> ${!item.isRedraft && item.refusal} <${AudienceMarks} of=${{ visibility: item.visibility, local_only: item.localOnly, members_only: item.localOnly }} /></p>
         <blockquote dir="auto">${item.text}</blockquote>
         <div class="choices">
           <button class="quiet-button" onClick=${() => dropRefused(item)}>${t("Discard")}</button>
@@ -323,6 +325,8 @@ function Notice() {
   return html`<div class="notice" role="status">${text && html`<p>${text}</p>`}</div>`;
 }
 
+const RECOUNT_EVERY = 15_000;
+
 /** Keeps the home list and the notifications in step, whatever place is open. */
 function useLive(account) {
   useEffect(() => {
@@ -340,11 +344,14 @@ function useLive(account) {
     // They may have been read elsewhere meanwhile.
     const look = () => countUnread().catch(() => {});
     addEventListener("focus", look);
+    // No event tells that a like or a request was taken back.
+    const stopRecounting = repeatWhileVisible(RECOUNT_EVERY, async () => unread.value > 0 && look());
     // What somebody did who is muted counts no more, once the service knows.
-    const unwatchShunned = shunned.watch(() => deliver().then(look));
+    const unwatchShunned = shunned.watch(() => deliver().then(() => (look(), reloadConversations())));
     return () => {
       removeEventListener("focus", look);
       stopKeeping();
+      stopRecounting();
       unwatchShunned();
       unwatch();
       leave();

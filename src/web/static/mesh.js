@@ -134,7 +134,10 @@ export function Mesh() {
   const card = cardOf(hosts);
   const { height, spots } = places(hosts.length, width, card);
   // In the demo, alarms go below the buttons, which they would move.
-  const alarms = status?.alarms.map((alarm) => html`<p class="alarm" key=${alarm}>${serverText(alarm)}</p>`);
+  // The page's host may be cut off from masters that the demo knows to be running.
+  const hasMaster = Object.values(status?.demo?.processes ?? {}).some((all) => all.some((process) => process.role === "master" && isUp(process)));
+  const isTrue = (alarm) => !hasMaster || !alarm.startsWith("no master is running");
+  const alarms = status?.alarms.filter(isTrue).map((alarm) => html`<p class="alarm" key=${alarm}>${serverText(alarm)}</p>`);
   const up = hosts.filter((host) => (host.up && host.serving) || host.unreachable).length;
   return html`
     <${Top} title=${t("Cluster status")} />

@@ -12,7 +12,7 @@ import { directionOf, rich, t } from "./lib/i18n.js";
 import { Feed, listAt, useAnswer, useList } from "./lists.js";
 import { AvatarLink, People, richNameOf } from "./people.js";
 import { RequestState, RequestsLink } from "./personal/requests.js";
-import { ALL, MENTIONS, isWanted, keep, latestId, markRead, notifications } from "./personal/unread.js";
+import { ALL, MENTIONS, isWanted, keep, latestId, markMentionsRead, markRead, notifications } from "./personal/unread.js";
 import { Post, addressOf, isFilteredOut } from "./post.js";
 import { notice, signalOf } from "./posts.js";
 import { go } from "./router.js";
@@ -77,7 +77,7 @@ function Notification({ ids }) {
     <p id=${label}>
       ${text({ name, count: people.length })} <span class="when"><${Ago} at=${at} /></span>
       ${status && html`<a class="excerpt" dir=${directionOf(status.spoiler_text || plain(ownContent(status)))} href=${addressOf(status)}>${withEmoji(status.spoiler_text || plain(ownContent(status)) || attachmentSummary(status), status.emojis)}</a>`}
-      ${type === "follow_request" && html`<span class="request-state"><${RequestState} account=${account} /></span>`}
+      ${type === "follow_request" && html`<span class="request-state"><${RequestState} key=${ids[0]} account=${account} /></span>`}
     </p>
     <${Menu} label=${t("Notification options")} items=${more} />
   </article>`;
@@ -110,11 +110,11 @@ export function Notifications() {
   const groups = grouped(ids);
   // Those in a tab behind others are read once it is seen.
   useEffect(() => {
-    const look = () => document.hidden || markRead(listAt(ALL, keep));
+    const look = () => document.hidden || (onlyMentions ? markMentionsRead() : markRead(listAt(ALL, keep)));
     look();
     document.addEventListener("visibilitychange", look);
     return () => document.removeEventListener("visibilitychange", look);
-  }, [ids[0]]);
+  }, [ids[0], onlyMentions]);
   return html`
     <${Top} title=${t("Notifications")}><${Menu} label=${t("Options for all notifications")} items=${OPTIONS} /><//>
     <${Choice} options=${{ [t("All")]: false, [t("Mentions")]: true }} chosen=${onlyMentions} onChoose=${setOnlyMentions} />

@@ -2,8 +2,9 @@
 // the service. Each item has a key with which the service knows it again, so it has one effect, however often and by whichever tab it
 // is sent.
 
-import { Refusal, post, remove } from "./api.js";
+import { Refusal, post, put, remove } from "./api.js";
 import { defaultVisibility } from "./components/visibility.js";
+import { fieldsOf, isSame } from "./composer/draft.js";
 import { t } from "./lib/i18n.js";
 import { mentionsIn, noSuchAccount, unknownAmong, unknownRecipient } from "./lib/mentions.js";
 import { mediaParams, sweep } from "./lib/uploads.js";
@@ -11,11 +12,12 @@ import { newKey } from "./lib/writes.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
 import { Signal, useSignal } from "./signal.js";
+import { shortTime } from "./time.js";
 
 /** Each item is kept apart: two tabs that write a common list take out what the other has just added. */
-const KEPT = "outbox4 ";
-/** A tab that still runs an earlier release sends whatever it finds under these prefixes, without its visibility, `localOnly` or `body`. */
-const KEPT_BEFORE = /^outbox[23]? /;
+const KEPT = "outbox5 ";
+/** A tab that still runs an earlier release sends whatever it finds under these prefixes, as a new post, and without the fields that it does not know. */
+const KEPT_BEFORE = /^outbox[2-4]? /;
 
 const store = (item) => localStorage.setItem(KEPT + item.key, JSON.stringify(item));
 
@@ -62,20 +64,19 @@ export const discardRefused = (key) => read().some((item) => item.key === key &&
 
 function add(item) {
   // The key of a post has no time, so the server knows it for ever: the post may wait here for longer than a week.
-  const key = item.path ? newKey() : (crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}`);
+  const key = item.path || item.edit ? newKey() : (crypto.randomUUID?.() ?? `${Date.now()}-${Math.random()}`);
   // The order must hold within a millisecond, and when the clock is set back.
   const at = Math.max(Date.now(), (read().at(-1)?.at ?? 0) + 1);
   keep({ key, at, by: me.value.id, ...item });
   return key;
 }
 
-/** Posts a text, behind a warning if there is one, as a reply if it answers something. */
-export function send({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format }) {
+/** Publishes a draft, schedules it, or saves it as an edit. */
+export function send(draft) {
   // A host without room has not looked whether an earlier attempt was stored. So the same post keeps its key.
-  const isSame = (item) =>
-    item.text === text && item.warning === warning && item.reply === reply && (item.visibility ?? defaultVisibility()) === visibility && item.localOnly === localOnly && (item.format ?? format) === format;
-  const refused = read().find((item) => item.refusal && item.by === me.value.id && isSame(item) && JSON.stringify([item.media, item.poll, item.quote]) === JSON.stringify([media, poll, quote]));
-  add({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format, ...(refused && { key: refused.key }) });
+  const usual = { visibility: defaultVisibility(), format: draft.format, language: draft.language };
+  const refused = read().find((item) => item.refusal && !item.edit && item.by === me.value.id && isSame({ ...usual, ...item }, draft));
+  add({ ...fieldsOf(draft), ...(refused && { key: refused.key }) });
   deliver();
 }
 
@@ -112,8 +113,8 @@ async function deliverOne(item, until) {
     if (error.status === 401 || error.status === 409) await findMe();
     // It waits until the person logs in again.
     if (me.value?.id !== by) return;
-    const isAlone = error.status === 404 && item.reply;
-    const refusal = isAlone ? t("The post you replied to is no longer available.") : error instanceof Refusal ? error.message : t("Something went wrong.");
+    const isLate = error.status === 422 && item.time && new Date(item.time) <= Date.now();
+    const refusal = (isLate && t("Its time has passed. Choose another.")) || (error.status === 404 && missingOf(item)) || (error instanceof Refusal ? error.message : t("Something went wrong."));
     if (item.path) {
       notice.set(refusal);
       return finish(key, null);
@@ -125,19 +126,52 @@ async function deliverOne(item, until) {
   }
 }
 
-async function deliverPost({ key, by, text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format }, until) {
-  const unknown = visibility === "direct" && !reply && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
+const POLL_SECONDS = 86_400;
+
+/** What a 404 means for an item. */
+const missingOf = ({ edit, reply, quote }) =>
+  (edit && t("The post that you edited is no longer available.")) || (reply && t("The post you replied to is no longer available.")) || (quote && t("The quoted post is not available."));
+
+/** The parameters of the API for a draft. */
+const paramsOf = async ({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format, time, edit }) => ({
+  status: text,
+  content_type: format,
+  language: language || undefined,
+  spoiler_text: warning,
+  in_reply_to_id: reply,
+  visibility,
+  // The poll of an edit may keep its end, but that of a new post needs one.
+  poll: poll ? { expires_in: edit ? undefined : POLL_SECONDS, ...poll } : undefined,
+  quoted_status_id: quote,
+  quote_approval_policy: quotePolicy,
+  local_only: edit ? undefined : localOnly,
+  scheduled_at: time ? new Date(time).toISOString() : undefined,
+  ...(await mediaParams(media)),
+});
+
+async function deliverPost(item, until) {
+  const { key, by, text, reply, visibility, edit, scheduled } = item;
+  const unknown = visibility === "direct" && !reply && !edit && unknownRecipient(text, await unknownAmong(mentionsIn(text)));
   if (unknown) throw new Refusal(422, noSuchAccount(unknown));
-  const item = { status: text, content_type: format, language, spoiler_text: warning, in_reply_to_id: reply, visibility, poll, quoted_status_id: quote, quote_approval_policy: quotePolicy, local_only: localOnly, ...(await mediaParams(media)) };
-  const status = await post("/api/v1/statuses", item, { "X-Account": by, "Idempotency-Key": key }, until);
+  const [params, whose] = [await paramsOf(item), { "X-Account": by, "Idempotency-Key": key }];
+  const path = scheduled ? `/api/gaggle/scheduled_statuses/${scheduled}/replace` : "/api/v1/statuses";
+  const result = await (edit ? put(`${path}/${edit}`, params, until, whose) : post(path, params, whose, until));
+  if (edit) keepPost(result);
+  else if (result.scheduled_at) notice.set(t("Scheduled for {date}. Find it under Scheduled posts in your account menu.", { date: shortTime(result.scheduled_at) }));
+  else showPublished(result, item);
+  discard(key);
+  if (item.media) sweep();
+}
+
+function showPublished(status, { reply, quote, replaces }) {
   const id = keepPost(status);
   recount(reply);
   recount(quote);
-  discard(key);
-  written.set({ ...status, id });
+  written.set({ ...status, id, replaces });
   // Home hides messages by default.
-  if (visibility === "direct" && location.pathname === "/") notice.set(t("Sent. You can find it under Messages."));
-  if (media) sweep();
+  if (status.visibility !== "direct" || location.pathname !== "/") return;
+  const hasRecipient = status.mentions.some((one) => one.id !== status.account.id);
+  notice.set(hasRecipient ? t("Sent. You can find it under Messages.") : t("Saved under Messages. It names nobody else, so only you can see it."));
 }
 
 async function deliverAct({ key, by, path, method, body }, until) {

@@ -60,7 +60,7 @@ export async function relate({ id, acct = "" }, action) {
   const resource = action === "authorize" || action === "reject" ? "follow_requests" : "accounts";
   const relation = await act(`/api/v1/${resource}/${id}/${action}`);
   // The request may have been cancelled, or answered on another device.
-  if (!relation && resource === "follow_requests") readRelations([id]).then(([now]) => now && changed.set(now), () => {});
+  if (!relation && resource === "follow_requests") refreshRelation(id);
   if (!relation) return null;
   if (action === "follow" || action === "unfollow") invalidateListsOf(id);
   if (action === "follow" && relation.requested && isRemote({ acct })) awaitAcceptance(id).catch(() => {});
@@ -97,6 +97,9 @@ export function FollowButton({ account, relation, onChange }) {
 }
 
 export const readRelations = (ids) => get(`/api/v1/accounts/relationships?${ids.map((id) => `id[]=${id}`).join("&")}`);
+
+/** Reads again what there is between oneself and a person, for all that show it. */
+export const refreshRelation = (id) => readRelations([id]).then(([now]) => now && changed.set(now), () => {});
 
 /** What there is between oneself and these people, by their ids. */
 export function useRelations(accounts) {

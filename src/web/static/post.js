@@ -7,7 +7,7 @@ import { withEmoji } from "./components/emoji.js";
 import { Gallery } from "./components/gallery.js";
 import { reactionItems } from "./components/reactions.js";
 import { AudienceMarks, canBoost, defaultVisibility, isWider } from "./components/visibility.js";
-import { edit, quote, redraft, reply } from "./compose.js";
+import { edit, quote, redraft, reply } from "./composer/open.js";
 import { content, plain } from "./content.js";
 import { Menu, confirm, openAnswer, openDialog } from "./dialog.js";
 import { icon } from "./icons.js";

@@ -5,7 +5,7 @@ import { AccountMenu } from "./account.js";
 import { get, patch, query } from "./api.js";
 import { withEmoji } from "./components/emoji.js";
 import { Placeholders } from "./components/placeholders.js";
-import { write } from "./compose.js";
+import { write } from "./composer/open.js";
 import { content } from "./content.js";
 import { Menu, closeDialog, confirm, openAnswer, useForm } from "./dialog.js";
 import { findAccount } from "./federation/remote.js";
@@ -14,6 +14,7 @@ import { icon } from "./icons.js";
 import { federates, isRemote, serverOf } from "./lib/federation.js";
 import { locale, rich, t } from "./lib/i18n.js";
 import { Feed, useAnswer, useList, useOwnPosts } from "./lists.js";
+import { LoginOffer } from "./login.js";
 import { me, setMe } from "./me.js";
 import { chatWith } from "./messages/conversations.js";
 import { pins } from "./outbox.js";
@@ -23,7 +24,7 @@ import { RequestButtons } from "./personal/requests.js";
 import { Post } from "./post.js";
 import { forgetPostsOf, isAnswer, keepPerson, keepPost, personOf, signalOf } from "./posts.js";
 import { go } from "./router.js";
-import { ProfilePictures, isUploaded } from "./settings/profile-pictures.js";
+import { ProfilePictures, isUploaded, saveCropped } from "./settings/profile-pictures.js";
 import { useSignal } from "./signal.js";
 import { moderationItems } from "./site/moderation.js";
 import { monthOf } from "./time.js";
@@ -32,6 +33,7 @@ import { Top } from "./top.js";
 // Fields count an emoji twice, so they take more; the service says what is too long.
 const NAME_MAX = 100;
 const FIELD_MAX = 255;
+const FIELDS_MAX = 10;
 
 /** What was written in the form and not saved, and by whom: it is closed by a key or by "Back", too. */
 let begun = null;
@@ -54,8 +56,9 @@ function Edit({ account, onChange }) {
     setRestored(false);
   };
   const button = html`<button type="reset" class="link" data-action="discard-edit">${t("Discard changes")}</button>`;
-  // Apps can add more than four fields, which saving must not drop.
-  const rows = [...Array(Math.max(4, source.fields.length)).keys()];
+  const lastBegun = Math.max(-1, ...(isRestored ? begun.fields.map(([name]) => Number(name.split(" ")[1] ?? -1)) : []));
+  const [count, setCount] = useState(Math.max(4, source.fields.length, lastBegun + 1));
+  const rows = [...Array(count).keys()];
   const { onSubmit, isBusy, error } = useForm(async (form, until) => {
     const written = new FormData(form);
     const fields = rows.map((at) => ({ name: written.get(`name ${at}`), value: written.get(`value ${at}`) }));
@@ -64,6 +67,7 @@ function Edit({ account, onChange }) {
       note: written.get("note"),
       fields_attributes: Object.fromEntries(fields.entries()),
     };
+    await saveCropped(form);
     const changed = await patch("/api/v1/accounts/update_credentials", now, until);
     setMe(changed);
     keepPerson(changed);
@@ -95,11 +99,13 @@ function Edit({ account, onChange }) {
             name=${`value ${at}`}
             maxlength=${2 * FIELD_MAX}
             aria-label=${t("Field {number} content", { number: at + 1 })}
-            placeholder="https://"
+            dir="auto"
+            placeholder=${"\u200ehttps://\u200e"}
             defaultValue=${value}
           />
         </div>`;
       })}
+      ${count < FIELDS_MAX && html`<button type="button" class="link" data-action="add-field" onClick=${() => setCount(count + 1)}>${t("Add field")}</button>`}
     </fieldset>
     ${error && html`<p role="alert">${error}</p>`}
     <div class="choices"><button class="button" data-action="save" disabled=${isBusy}>${t("Save")}</button></div>
@@ -240,7 +246,7 @@ function Posts({ account, withReplies, onlyMedia, tagged }) {
         ${pinned.map((id) => html`<div key=${id} class="item"><${Post} id=${id} isPinned /></div>`)}
       </div>`
     }
-    <${Feed} key=${list.path} list=${list} label=${t("Posts by {name}", { name: nameOf(account) })} render=${render} isWanted=${isPost} empty=${t("No posts yet.")} />
+    <${Feed} key=${list.path} list=${list} label=${t("Posts by {name}", { name: nameOf(account) })} render=${render} isWanted=${isPost} empty=${me.value ? t("No posts yet.") : html`<p>${t("There are no posts here that visitors can see.")}</p><${LoginOffer} />`} />
   `;
 }
 
@@ -250,7 +256,8 @@ const SuspendedFollower = ({ acct }) =>
 
 function Related({ account, kind }) {
   const list = useList(`/api/v1/accounts/${account.id}/${kind}`, { keep: keepPerson });
-  const empty = kind === "followers" ? t("No followers yet.") : t("Not following anyone yet.");
+  const isHidden = account.hide_collections && account.id !== me.value?.id;
+  const empty = isHidden ? t("@{name} does not show this list.", { name: account.acct }) : kind === "followers" ? t("No followers yet.") : t("Not following anyone yet.");
   return html`<${Feed}
     key=${list.path}
     list=${list}

@@ -12,7 +12,7 @@ import { me } from "./me.js";
 import { People } from "./people.js";
 import { Post } from "./post.js";
 import { keepPerson, keepPost, notice } from "./posts.js";
-import { go } from "./router.js";
+import { go, place } from "./router.js";
 import { useSignal } from "./signal.js";
 
 /** Posts that are asked for at a time. */
@@ -37,6 +37,23 @@ function Operators({ text }) {
 
 const EXAMPLES = ["from:NAME", "language:de", "before:2026-12-31", "after:2026-01-01", "-is:reply"];
 
+/** The most posts that a reload reads again. */
+const RESTORED_MAX = 10 * PAGE;
+
+/** Adds the next page of posts to a result. */
+async function withOlder(text, found) {
+  const { statuses } = await get(`/api/v2/search?${query({ q: text, type: "statuses", limit: PAGE, max_id: found.statuses.at(-1).id })}`);
+  return { ...found, statuses: [...found.statuses, ...statuses], hasMore: statuses.length === PAGE };
+}
+
+/** Reads the first page, and further ones until the result has so many posts. */
+async function readUpTo(text, count) {
+  const first = await get(`/api/v2/search?${query({ q: text, limit: PAGE })}`);
+  let found = { ...first, hasMore: first.statuses.length === PAGE };
+  while (found.hasMore && found.statuses.length < Math.min(count, RESTORED_MAX)) found = await withOlder(text, found);
+  return found;
+}
+
 export function Search({ text }) {
   const [found, setFound] = useAnswer("search", null);
   const [repeats, setRepeats] = useState(0);
@@ -49,12 +66,12 @@ export function Search({ text }) {
     // Whoever comes back to further pages keeps them.
     if (repeats === 0 && found?.text === text && found.statuses.length > PAGE) return;
     let isLate = false;
-    get(`/api/v2/search?${query({ q: text, limit: PAGE })}`).then(
+    readUpTo(text, repeats === 0 ? Number(place.value.query.get("posts")) : 0).then(
       (answer) => {
         if (isLate) return;
         answer.accounts.forEach(keepPerson);
         answer.statuses.forEach(keepPost);
-        setFound({ ...answer, text, hasMore: answer.statuses.length === PAGE });
+        setFound({ ...answer, text });
       },
       ({ message }) => isLate || setFound({ accounts: [], statuses: [], hashtags: [], error: message }),
     );
@@ -62,10 +79,11 @@ export function Search({ text }) {
   }, [text, repeats]);
   const { accounts = [], statuses = [], hashtags = [] } = found ?? {};
   const more = async () => {
-    const older = await get(`/api/v2/search?${query({ q: found.text, type: "statuses", limit: PAGE, max_id: statuses.at(-1).id })}`);
-    older.statuses.forEach(keepPost);
-    const all = { ...found, statuses: [...statuses, ...older.statuses], hasMore: older.statuses.length === PAGE };
+    const all = await withOlder(found.text, found);
+    all.statuses.slice(statuses.length).forEach(keepPost);
     setFound((now) => (now === found ? all : now));
+    // A reload reads as many again.
+    if (place.value.query.get("q") === found.text) go(`/search?${query({ q: found.text, posts: all.statuses.length })}`, { replace: true });
     // The button may go away.
     document.querySelector("main .item:last-child article")?.focus({ preventScroll: true });
   };

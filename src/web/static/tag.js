@@ -5,6 +5,7 @@ import { get } from "./api.js";
 import { Menu } from "./dialog.js";
 import { t } from "./lib/i18n.js";
 import { Feed, useList } from "./lists.js";
+import { LoginOffer } from "./login.js";
 import { me } from "./me.js";
 import { act } from "./outbox.js";
 import { Post } from "./post.js";
@@ -34,6 +35,7 @@ export function Tag({ name }) {
       }
     <//>
     <${Feed}
+      forVisitors=${html`<${LoginOffer} />`}
       list=${list}
       label=${`#${name}`}
       render=${(id) => html`<${Post} id=${id} />`}

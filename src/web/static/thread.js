@@ -3,12 +3,14 @@
 import { html, useEffect, useLayoutEffect } from "./vendor/preact-htm.js";
 import { get } from "./api.js";
 import { Placeholders } from "./components/placeholders.js";
-import { Compose, isBegun } from "./compose.js";
+import { Compose } from "./compose.js";
+import { isBegun } from "./composer/draft.js";
 import { icon } from "./icons.js";
 import { rich, t } from "./lib/i18n.js";
 import { repeatWhileVisible } from "./lib/refresh.js";
 import { useAnswer } from "./lists.js";
 import { follow } from "./live.js";
+import { LoginOffer } from "./login.js";
 import { me } from "./me.js";
 import { chatOf, useMarkShownRead } from "./messages/conversations.js";
 import { richNameOf } from "./people.js";
@@ -23,27 +25,37 @@ const DEPTH_MAX = 4;
 const REREAD_EVERY = 10_000;
 const GONE = t("This post is not available. It may have been deleted, or you may not have permission to see it.");
 
-/** How deep each answer stands below the post. */
-function depths(main, below) {
-  const found = new Map([[main, -1]]);
-  for (const { id, parent } of below) found.set(id, Math.min(DEPTH_MAX, (found.get(parent) ?? -1) + 1));
-  return found;
+/**
+ * Adds an entry for each post that is replied to, but deleted or hidden. The API does not name it, so it is the one that was read before, and
+ * else a new one below the main post.
+ */
+function withMissing(main, below, before) {
+  const all = new Map();
+  const isListed = (id) => id === main || below.some((one) => one.id === id);
+  const add = ({ id, parent: named }) => {
+    const parent = named ?? before.find((one) => one.id === id)?.parent ?? `above ${id}`;
+    if (!isListed(parent) && !all.has(parent)) add(before.find((one) => one.id === parent) ?? { id: parent, parent: main });
+    all.set(id, { id, parent });
+  };
+  below.forEach(add);
+  return [...all.values()];
 }
 
-/** Answers in the order in which they are read: each followed by its own. */
-function ordered(main, below) {
-  const inOrder = (parent) => below.filter((one) => one.parent === parent).flatMap((one) => [one, ...inOrder(one.id)]);
-  // What some have answered may be hidden.
-  const known = new Set([main, ...below.map(({ id }) => id)]);
-  const hidden = new Set(below.map(({ parent }) => parent).filter((id) => !known.has(id)));
-  return [main, ...hidden].flatMap(inOrder);
+/** The replies below a post in the order in which they are read, each followed by its own, and with its depth. */
+const ordered = (parent, below, depth = 0) =>
+  below.filter((one) => one.parent === parent).flatMap((one) => [{ ...one, depth }, ...ordered(one.id, below, Math.min(DEPTH_MAX, depth + 1))]);
+
+/** A reply. One that is gone keeps its place while others reply to it. */
+function Reply({ id, hasReplies }) {
+  const isThere = useSignal(signalOf(id));
+  return isThere || !hasReplies ? html`<${Post} id=${id} place="below" />` : html`<p class="missing-post">${t("This post is not available.")}</p>`;
 }
 
 /** Where one answers, as long as there is something to answer, or an answer was begun. */
 function Answer({ id }) {
   const isThere = useSignal(signalOf(id));
   return html`
-    ${!isThere && html`<p class="empty">${GONE}</p>`}
+    ${!isThere && html`<p class="empty">${GONE}</p><${LoginOffer} />`}
     ${me.value && (isThere || isBegun(id)) && html`<${Compose} reply=${id} />`}
   `;
 }
@@ -78,7 +90,8 @@ export function Thread({ id }) {
         // A post that two hosts took has the earlier id of the two, once they know of each other.
         keep(post);
         if (post.id !== id && !isBegun(id)) return go(`/@${post.account.acct}/${post.id}`, { replace: true });
-        setThread({ above: context.ancestors.map(keep), below: context.descendants.map((one) => entry(one, keep)), isRead: true });
+        const [above, below] = [context.ancestors.map(keep), context.descendants.map((one) => entry(one, keep))];
+        setThread((before) => ({ above, below: withMissing(id, below.map((one) => (one.parent === post.id ? { ...one, parent: id } : one)), before.below), isRead: true }));
         // What was read may be older than what came meanwhile.
         arrived.slice(length).forEach(add);
       } catch (error) {
@@ -91,7 +104,7 @@ export function Thread({ id }) {
     };
     const first = read();
     const stopRereading = repeatWhileVisible(REREAD_EVERY, () => first.then(() => read(keepIfNew)));
-    const unwatch = written.watch(take);
+    const unwatch = written.watch((status) => (status.replaces === id ? go(`/@${status.account.acct}/${status.id}`, { replace: true }) : take(status)));
     const leave = follow("public:replies", (event, payload) => {
       if (event === "open") read();
       else if (event === "update" && !payload.reblog) {
@@ -126,7 +139,6 @@ export function Thread({ id }) {
   useMarkShownRead([...above, id, ...below.map((one) => one.id)]);
 
   const main = signalOf(id).value;
-  const deep = depths(id, below);
   return html`
     <${Top} title=${main ? rich("Post by {name}", { name: richNameOf(main.account) }) : t("Thread")} hasBack />
     ${main && chatOf(main) && html`<a class="view-link" href=${chatOf(main)}>${icon("mail")} ${t("Open conversation")}</a>`}
@@ -137,7 +149,7 @@ export function Thread({ id }) {
       ${!isRead && html`<${Placeholders} key="loading" rows=${2} />`}
       ${isRead && !error && html`<${Answer} key=${`reply ${id}`} id=${id} />`}
       ${ordered(id, below).map(
-        (one) => html`<div key=${one.id} class="item depth-${deep.get(one.id)}"><${Post} id=${one.id} place="below" /></div>`,
+        (one) => html`<div key=${one.id} class="item depth-${one.depth}"><${Reply} id=${one.id} hasReplies=${below.some(({ parent }) => parent === one.id)} /></div>`,
       )}
     </div>
   `;

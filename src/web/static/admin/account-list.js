@@ -3,7 +3,7 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { query } from "../api.js";
 import { t } from "../lib/i18n.js";
-import { place } from "../router.js";
+import { go, place } from "../router.js";
 import { Choice } from "../top.js";
 import { Selectable } from "./bulk.js";
 import { Server } from "./server.js";
@@ -48,7 +48,7 @@ function Filters({ filter, change }) {
         </div>
       </details>
     </div>
-    <${Choice} options=${STATES} chosen=${filter.status} onChoose=${(/** @type {string} */ status) => change({ status })} />`;
+    <div class="admin-states"><${Choice} options=${STATES} chosen=${filter.status} onChoose=${(/** @type {string} */ status) => change({ status })} /></div>`;
 }
 
 /** @param {{ initial: URLSearchParams }} props */
@@ -57,7 +57,13 @@ function AccountList({ initial }) {
   const wanted = parametersOf(filter);
   const [shown, setShown] = useState(wanted);
   useEffect(() => {
-    const timer = setTimeout(() => setShown(wanted), TYPING_PAUSE);
+    const show = () => {
+      const { account: q, ...others } = filter;
+      setShown(wanted);
+      // A reload starts from the address.
+      if (shown !== wanted) go(`/admin/accounts?${query({ q, ...others })}`, { replace: true });
+    };
+    const timer = setTimeout(show, TYPING_PAUSE);
     return () => clearTimeout(timer);
   }, [wanted]);
   // A selection belongs to one filter, so it goes as soon as that changes.

@@ -1,7 +1,7 @@
 // An account as staff see it: its history, its sanctions and its role.
 
 import { html } from "../vendor/preact-htm.js";
-import { post, put, remove } from "../api.js";
+import { get, post, put, remove } from "../api.js";
 import { Menu, closeDialog, openDialog, useForm } from "../dialog.js";
 import { isRemote, serverOf } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";
@@ -10,9 +10,10 @@ import { Avatar, richNameOf } from "../people.js";
 import { notice } from "../posts.js";
 import { focusTitle, isAdmin } from "../site/site.js";
 import { shortTime } from "../time.js";
-import { askForResetLink } from "./invites.js";
+import { askForResetLink, decide } from "./invites.js";
 import { renderEvent } from "./log.js";
 import { Listing, ServerLink, attempt } from "./parts.js";
+import { showWarnings } from "./warnings.js";
 
 /**
  * @typedef {object} AdminAccount
@@ -52,7 +53,7 @@ const rankOf = ({ role }) => ["", "Moderator", "Admin"].indexOf(role.name);
  * @property {string} name
  * @property {string} sign The icon.
  * @property {string} label
- * @property {string} done
+ * @property {string} [done] Without it, the message says how the account stands afterwards.
  * @property {(form?: FormData) => Promise<unknown>} send
  * @property {string} [effect] The explanation in the dialog. A measure without one applies at once.
  * @property {string} [field] The label of the dialog's text.
@@ -94,7 +95,6 @@ function measuresFor({ of, reportId }) {
     label: t("Silence @{name}", { name }),
     effect: t("The account's posts leave the public timelines. Its followers still see them. You can undo this."),
     field: t("Message to the user"),
-    done: t("@{name} is silenced.", { name }),
     send: action("silence"),
   };
   const disable = {
@@ -102,17 +102,15 @@ function measuresFor({ of, reportId }) {
     sign: "logout",
     label: t("Disable the login of @{name}", { name }),
     effect: t("The user can no longer log in, read or post. Everybody still sees the profile and the posts. You can undo this."),
-    done: t("@{name} can no longer log in.", { name }),
     send: action("disable"),
   };
-  const enable = { name: "enable", sign: "undo", label: t("Enable the login of @{name}", { name }), done: t("@{name} is active again.", { name }), send: () => post(`${path}/enable`) };
+  const enable = { name: "enable", sign: "undo", label: t("Enable the login of @{name}", { name }), send: () => post(`${path}/enable`) };
   const suspend = {
     name: "suspend",
     sign: "block",
     label: t("Suspend @{name}", { name }),
     effect: t("The account can no longer be used, and its posts are hidden. You can undo this. An admin can then delete it."),
     field: t("Message to the user"),
-    done: t("@{name} is suspended.", { name }),
     canLock: !isRemote(of.account),
     send: action("suspend"),
   };
@@ -124,28 +122,42 @@ function measuresFor({ of, reportId }) {
     done: t("@{name} is deleted.", { name }),
     send: () => remove(path),
   };
-  /** @type {(action: string, lifted: string) => string} */
-  const outcome = (action, lifted) =>
-    of.causes?.some((cause) => cause.action === action && ["domain_block", "own_server"].includes(cause.type)) ? t("@{name} stays restricted because of its server.", { name }) : lifted;
-  const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), done: outcome("silence", t("@{name} is no longer silenced.", { name })), send: () => post(`${path}/unsilence`) };
-  const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), done: outcome("suspend", t("@{name} is active again.", { name })), send: () => post(`${path}/unsuspend`) };
+  const unsilence = { name: "unsilence", sign: "undo", label: t("Unsilence @{name}", { name }), send: () => post(`${path}/unsilence`) };
+  const unsuspend = { name: "unsuspend", sign: "check", label: t("Unsuspend @{name}", { name }), send: () => post(`${path}/unsuspend`) };
   const lock = {
     name: "lock",
     sign: "block",
     label: of.locked_out ? t("Unlock @{name}", { name }) : t("Lock @{name}", { name }),
     effect: of.locked_out ? t("Whoever has its password or a session can then appeal, download its data and delete it.") : t("Nobody can then log in to appeal, download its data or delete it."),
-    done: of.locked_out ? t("@{name} is suspended.", { name }) : t("@{name} is locked.", { name }),
     send: () => post(`${path}/action`, { type: "suspend", lock: !of.locked_out }),
   };
   const locks = isRemote(of.account) || of.locked_out === undefined ? [] : [lock];
-  if (of.suspended) return [unsuspend, ...locks, ...(isAdmin() ? [erase] : [])];
+  if (of.suspended) return [unsuspend, ...locks, ...(of.disabled ? [enable] : []), ...(of.silenced ? [unsilence] : []), ...(isAdmin() ? [erase] : [])];
   return [...(isRemote(of.account) ? [] : [warn, of.disabled ? enable : disable]), of.silenced ? unsilence : silence, suspend];
 }
 
-/** @param {{ measure: Measure, onChange: () => unknown }} props */
-function MeasureForm({ measure: { name, label, effect, field, resolves, canLock, done, send }, onChange }) {
+/** @type {(account: AdminAccount) => string} Every restriction that holds for an account. */
+function standingOf({ account: { acct: name }, suspended, locked_out: isLocked, silenced, disabled, causes }) {
+  const sentences = [
+    suspended && (isLocked ? t("@{name} is locked.", { name }) : t("@{name} is suspended.", { name })),
+    silenced && t("@{name} is silenced.", { name }),
+    disabled && t("@{name} can no longer log in.", { name }),
+    causes?.some(({ type }) => ["domain_block", "own_server"].includes(type)) && t("@{name} stays restricted because of its server.", { name }),
+  ];
+  return sentences.filter(Boolean).join(" ") || t("@{name} is active again.", { name });
+}
+
+/** @type {(id: string, measure: Measure, form?: FormData) => Promise<string>} Takes a measure, and returns the message about its result. */
+async function apply(id, { send, done }, form) {
+  await send(form);
+  return done ?? standingOf(await get(`/api/v1/admin/accounts/${id}`));
+}
+
+/** @param {{ id: string, measure: Measure, onChange: () => unknown }} props */
+function MeasureForm({ id, measure, onChange }) {
+  const { name, label, effect, field, resolves, canLock } = measure;
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    await send(new FormData(form));
+    const done = await apply(id, measure, new FormData(form));
     closeDialog();
     focusTitle();
     notice.set(done);
@@ -162,13 +174,13 @@ function MeasureForm({ measure: { name, label, effect, field, resolves, canLock,
   </form>`;
 }
 
-/** @type {(measure: Measure, onChange: () => unknown) => () => unknown} */
-const take = (measure, onChange) => () =>
-  measure.effect ? openDialog(measure.label, () => html`<${MeasureForm} measure=${measure} onChange=${onChange} />`) : attempt(measure.send(), measure.done).then(onChange);
+/** @type {(id: string, measure: Measure, onChange: () => unknown) => () => unknown} */
+const take = (id, measure, onChange) => () =>
+  measure.effect ? openDialog(measure.label, () => html`<${MeasureForm} id=${id} measure=${measure} onChange=${onChange} />`) : attempt(apply(id, measure), (text) => text).then(onChange);
 
 /** @param {AccountProps} props */
 export const AccountButtons = (props) =>
-  measuresFor(props).map((measure) => html`<button class="quiet-button" data-action=${measure.name} onClick=${take(measure, props.onChange)}>${measure.label}</button>`);
+  measuresFor(props).map((measure) => html`<button class="quiet-button" data-action=${measure.name} onClick=${take(props.of.id, measure, props.onChange)}>${measure.label}</button>`);
 
 /** @param {AccountProps} props */
 function RoleForm({ of: { id, username, role }, onChange }) {
@@ -195,12 +207,13 @@ function itemsOf(account, reload) {
   const askRole = () => openDialog(t("Role of @{name}", { name: username }), () => html`<${RoleForm} of=${account} onChange=${reload} />`);
   const title = t("History of @{name}", { name: username });
   const history = () => html`<${Listing} path="/api/gaggle/admin/log?limit=50&account_id=${id}" empty=${t("Nothing has been logged yet.")} render=${renderEvent} />`;
-  if (!account.approved) return [["check", t("Approve"), () => attempt(post(`/api/v1/admin/accounts/${id}/approve`), t("Sign-up approved.")).then(reload)]];
+  if (!account.approved) return [["check", t("Approve"), () => attempt(decide(id, "approve"), t("Sign-up approved.")).then(reload)]];
   return [
-    ["list", title, () => openDialog(title, history)],
+    (isAdmin() || id !== me.value.id) && ["list", title, () => openDialog(title, history)],
+    isLocal && (isAdmin() || id !== me.value.id) && ["flag", t("Warnings of @{name}", { name: username }), () => showWarnings(id, username)],
     isAdmin() && isLocal && id !== me.value.id && ["shield", t("Change role"), askRole],
     isAdmin() && isLocal && outranks(account) && ["link", t("Reset link"), () => askForResetLink(account)],
-    ...measuresFor({ of: account, onChange: reload }).map((measure) => [measure.sign, measure.label, take(measure, reload)]),
+    ...measuresFor({ of: account, onChange: reload }).map((measure) => [measure.sign, measure.label, take(id, measure, reload)]),
   ].filter(Boolean);
 }
 

@@ -3,19 +3,20 @@
 import { html, useEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { get, getAll, post } from "../api.js";
 import { Placeholders } from "../components/placeholders.js";
-import { confirm } from "../dialog.js";
+import { confirm, openAnswer, openDialog } from "../dialog.js";
 import { t } from "../lib/i18n.js";
 import { repeatWhileVisible } from "../lib/refresh.js";
 import { focusTitle } from "../site/site.js";
 import { shortTime } from "../time.js";
 import { renderAccount } from "./accounts.js";
 import { FollowCounts } from "./follow-counts.js";
-import { Action, attempt, useLoaded } from "./parts.js";
+import { decide } from "./invites.js";
+import { Action, Handle, attempt, useLoaded } from "./parts.js";
 
 const ACTIONS = "/api/gaggle/admin/bulk_actions";
 const REREAD_EVERY = 1_000;
 
-/** @typedef {{ id: string, type: string, text: string, created_at: string, total: number, done: number, undone: boolean, finished: boolean, kept: number }} BulkAction */
+/** @typedef {{ id: string, type: string, text: string, created_at: string, total: number, done: number, undone: boolean, finished: boolean, kept: number, skipped: number }} BulkAction */
 
 /**
  * @typedef {object} Selection
@@ -32,17 +33,44 @@ const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Uns
 /** @type {Record<string, string[]>} The actions for the accounts in each state. */
 const TYPES = { "": ["silence", "suspend"], pending: ["approve", "reject"], disabled: ["silence", "suspend"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
 
+/** @type {Record<string, string>} Why an action has left an account as it was. */
+const REASONS = {
+  role: t("Its role is not lower than yours."),
+  deleted: t("It is deleted."),
+  locked: t("It is locked. Unlock it first."),
+  overruled: t("The staff have decided about it since."),
+  unsanctioned: t("It has no such sanction by the staff."),
+};
+
+/** @type {(action: { total: number, skipped?: number }) => string} */
+const countsOf = ({ total, skipped = 0 }) => (skipped > 0 ? t("Changed: {changed}. Skipped: {skipped}.", { changed: total - skipped, skipped }) : t("Accounts: {count}", { count: total }));
+
+/** @param {{ total: number, skipped: number, outcome: { changed: string[], skipped: { acct: string, reason: string }[] } | null }} props */
+function Outcome({ total, skipped, outcome }) {
+  const listed = (outcome?.changed.length ?? 0) + (outcome?.skipped.length ?? 0);
+  return html`<div class="form admin-outcome">
+    <p>${countsOf({ total, skipped })}</p>
+    <ul>${outcome?.skipped.map(({ acct, reason }) => html`<li>${t("Skipped @{name}:", { name: acct })} ${REASONS[reason] ?? reason}</li>`)}</ul>
+    ${outcome && outcome.changed.length > 0 && html`<p>${t("Changed:")} ${outcome.changed.map((name, at) => [at > 0 && ", ", html`<${Handle} name=${name} />`])}</p>`}
+    ${listed < total && html`<p class="hint">${t("Not listed: {count}", { count: total - listed })}</p>`}
+  </div>`;
+}
+
+/** @type {(id: string, title: string) => unknown} */
+const showOutcome = (id, title) => openAnswer(title, get(`${ACTIONS}/${id}`), (/** @type {object} */ action) => html`<${Outcome} ...${action} />`);
+
 /** @type {(action: BulkAction, onChange: () => unknown) => unknown} */
-function actionRow({ id, type, text, created_at: at, total, done, undone, finished, kept }, onChange) {
+function actionRow(action, onChange) {
+  const { id, type, text, created_at: at, total, done, undone, finished, kept } = action;
   const end = undone ? "undone" : "finished";
   return html`<div class="admin-bulk" key=${id} data-bulk=${finished ? end : "running"}>
     <p>
-      <b>${LABELS[type]}</b> · ${t("Accounts: {count}", { count: total })} ${undone && finished && html`<span class="tag">${t("Undone")}</span>`}<br />
+      <b>${LABELS[type]}</b> · <button class="link" data-action="outcome" onClick=${() => showOutcome(id, LABELS[type])}>${countsOf(action)}</button> ${undone && finished && html`<span class="tag">${t("Undone")}</span>`}<br />
       <span class="acct">${shortTime(at)}${text && html` · <bdi>${text}</bdi>`}</span>
     </p>
     ${!finished && html`<progress aria-label=${undone ? t("Undo") : LABELS[type]} value=${done} max=${total} />`}
     ${kept > 0 && html`<p>${t("Staff accounts that only a higher role can restore: {count}", { count: kept })}</p>`}
-    ${(!undone || kept > 0) && html`<${Action} name="undo-bulk" send=${() => post(`${ACTIONS}/${id}/undo`)} done=${t("Saved.")} onDone=${onChange}>${t("Undo")}<//>`}
+    ${(!undone || kept > 0) && html`<${Action} name="undo-bulk" send=${() => post(`${ACTIONS}/${id}/undo`)} done=${(/** @type {BulkAction} */ now) => (now.finished ? t("Undone") : t("The action is running."))} onDone=${onChange}>${t("Undo")}<//>`}
   </div>`;
 }
 
@@ -65,13 +93,16 @@ const PastActions = ({ actions: [latest, ...earlier], more, onChange }) =>
  * @param {Selection} selection
  */
 async function approve(parameters, { all, ids }) {
-  /** @type {{ id: string }[] | null} */
-  const matches = all && (await getAll(`/api/v2/admin/accounts?${parameters}&max_id=${all.max_id}`));
-  let failure;
-  for (const id of matches?.map((one) => one.id).filter((one) => !ids.includes(one)) ?? ids) {
-    await post(`/api/v1/admin/accounts/${id}/approve`).catch((error) => (failure = error));
+  /** @type {{ id: string, username: string }[]} */
+  const pending = await getAll(`/api/v2/admin/accounts?${parameters}${all ? `&max_id=${all.max_id}` : ""}`);
+  const selected = all ? pending.map(({ id }) => id).filter((id) => !ids.includes(id)) : ids;
+  /** @type {{ changed: string[], skipped: { acct: string, reason: string }[] }} */
+  const outcome = { changed: [], skipped: [] };
+  for (const id of selected) {
+    const acct = pending.find((one) => one.id === id)?.username ?? id;
+    await decide(id, "approve").then(() => outcome.changed.push(acct), ({ message }) => outcome.skipped.push({ acct, reason: message }));
   }
-  if (failure) throw failure;
+  return { total: selected.length, skipped: outcome.skipped.length, finished: true, outcome };
 }
 
 /** @param {{ parameters: string, selection: Selection, select: (selection: Selection) => void, onChange: () => unknown }} props */
@@ -85,13 +116,18 @@ function Toolbar({ parameters, selection: { all, ids }, select, onChange }) {
     const accounts = all ? { all: true, max_id: all.max_id, except_ids: ids } : { account_ids: ids };
     setBusy(true);
     const sent = type === "approve" ? approve(parameters, { all, ids }) : post(`${ACTIONS}?${parameters}`, { type, text: message.current?.value, ...accounts });
-    if (await attempt(sent, t("Saved."))) select(NOTHING);
+    const result = await sent.catch(() => null);
+    if (await attempt(sent, (/** @type {BulkAction} */ action) => (action.finished ? countsOf(action) : t("The action is running.")))) select(NOTHING);
     setBusy(false);
     focusTitle();
     onChange();
+    if (result?.finished && result.skipped > 0) openDialog(LABELS[type], () => html`<${Outcome} ...${result} />`);
   };
   /** @param {string} type */
-  const act = (type) => (all && !parameters ? confirm(t("No filter is set. Apply this to every account?"), LABELS[type], () => send(type)) : send(type));
+  const act = (type) => {
+    const question = parameters ? t("Apply this to all matching accounts? Selected: {count}", { count }) : t("No filter is set. Apply this to every account?");
+    return all ? confirm(question, LABELS[type], () => send(type)) : send(type);
+  };
   const types = TYPES[new URLSearchParams(parameters).get("status") ?? ""] ?? TYPES[""];
   const named = [parameters, all ? `max_id=${all.max_id}` : "", ...ids.map((id) => `${all ? "except_ids" : "account_ids"}[]=${id}`)].join("&");
   return html`<div class="form admin-bar">

@@ -14,7 +14,7 @@ import { useSignal } from "../signal.js";
 const CONFIG = "/api/gaggle/admin/config";
 
 /** @typedef {{ value: string | null, source: "default" | "file" | "cluster", secret: boolean, needs: string[] }} Setting */
-/** @typedef {{ name: string, label: string, choices?: Record<string, string>, placeholder?: string, type?: string }} Field */
+/** @typedef {{ name: string, label: string, choices?: Record<string, string>, placeholder?: string, type?: string, range?: number[] }} Field */
 
 const YES_OR_NO = { true: t("Yes"), false: t("No") };
 
@@ -79,7 +79,7 @@ const GROUPS = [
  * One setting. `draft` is what the admin has entered, if anything; an empty one removes the setting.
  * @param {{ field: Field, setting: Setting, draft?: string, onDraft: (text?: string) => void }} props
  */
-function Input({ field: { name, label, choices, placeholder, type }, setting, draft, onDraft }) {
+function Input({ field: { name, label, choices, placeholder, type, range = [] }, setting, draft, onDraft }) {
   const value = draft ?? setting.value ?? "";
   /** @param {{ target: HTMLInputElement }} event */
   const onInput = ({ target }) => onDraft(target.value === (setting.value ?? "") ? undefined : target.value);
@@ -88,7 +88,7 @@ function Input({ field: { name, label, choices, placeholder, type }, setting, dr
     return html`<label>${label} <select name=${name} value=${value} onChange=${onInput}>${options}</select></label>`;
   }
   const hint = setting.secret && setting.source !== "default" ? t("Saved, and not shown") : placeholder;
-  const attributes = { name, type, value, placeholder: hint, autocomplete: type === "password" ? "new-password" : "off" };
+  const attributes = { name, type, value, min: range[0], max: range[1], placeholder: hint, autocomplete: type === "password" ? "new-password" : "off" };
   const toggle = () => onDraft(draft === "" ? undefined : "");
   const removal = html`<label class="check">
     <input type="checkbox" checked=${draft === ""} onChange=${toggle} /> ${t("Remove: {setting}", { setting: label })}
@@ -118,7 +118,7 @@ function Group({ id, fields, loaded }) {
   return html`<form class="form admin-form" onSubmit=${onSubmit}>
     ${fields.map(render)}
     ${missing.map(({ label }) => html`<p role="status">${t("Still missing: {setting}", { setting: label })}</p>`)}
-    ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+    ${error && html`<p role="alert">${error}</p>`}
     <button class="button" data-action=${`save-${id}`} disabled=${isBusy}>${t("Save")}</button>
     ${id === "access" && html`<${HoldOffer} settings=${saved} onChange=${setSaved} />`}
   </form>`;
@@ -159,8 +159,8 @@ function TestAlerts() {
 export function PostLength() {
   const [loaded] = useLoaded(CONFIG);
   const fields = [
-    { name: "posts.max_characters", label: t("Most characters in a post (1,000 to 10,000)"), type: "number" },
-    { name: "posts.max_attachments", label: t("Most pictures in a post (4 to 16)"), type: "number" },
+    { name: "posts.max_characters", label: t("Most characters in a post (1,000 to 10,000)"), type: "number", range: [1_000, 10_000] },
+    { name: "posts.max_attachments", label: t("Most pictures in a post (4 to 16)"), type: "number", range: [4, 16] },
   ];
   return loaded && html`<${Group} id="posts" fields=${fields} loaded=${loaded} />`;
 }

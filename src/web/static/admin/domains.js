@@ -14,7 +14,7 @@ const ALLOWS = "/api/v1/admin/domain_allows";
 const BLOCKS_CSV = "/api/gaggle/admin/domain_blocks.csv";
 const DOMAIN = { name: "domain", dir: "ltr", required: true, autocomplete: "off", autocapitalize: "none", spellcheck: false, placeholder: "example.org" };
 
-/** @typedef {{ id: string, domain: string, severity: string, reject_media: boolean, private_comment: string | null }} Block */
+/** @typedef {{ id: string, domain: string, severity: string, reject_media: boolean, private_comment: string | null, public_comment: string | null }} Block */
 /** @typedef {{ added: number, changed: number, skipped: number }} Counts */
 
 /** @type {Record<string, string>} */
@@ -29,7 +29,7 @@ function BlockForm({ block = {}, onChange }) {
   const [severity, setSeverity] = useState(block.severity ?? "suspend");
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
     const data = new FormData(form);
-    const fields = { severity, reject_media: data.has("reject_media"), private_comment: data.get("comment") };
+    const fields = { severity, reject_media: data.has("reject_media"), private_comment: data.get("comment"), public_comment: data.get("public_comment") };
     await (block.id ? put(`${BLOCKS}/${block.id}`, fields, until) : post(BLOCKS, { ...fields, domain: String(data.get("domain")).trim() }, {}, until));
     closeDialog();
     onChange();
@@ -44,6 +44,7 @@ function BlockForm({ block = {}, onChange }) {
     </label>
     <label class="check"><input type="checkbox" name="reject_media" defaultChecked=${block.reject_media} /> ${t("Reject its media")}</label>
     <label>${t("Comment (optional)")} <input name="comment" dir="auto" defaultValue=${block.private_comment ?? ""} /></label>
+    <label>${t("Public comment, shown if the list is published")} <input name="public_comment" dir="auto" defaultValue=${block.public_comment ?? ""} /></label>
     ${error && html`<p role="alert">${error}</p>`}
     <button class="button" data-action="save-block" disabled=${isBusy}>${t("Save")}</button>
   </form>`;
@@ -52,11 +53,24 @@ function BlockForm({ block = {}, onChange }) {
 /** @type {(block: Partial<Block>, onChange: () => unknown) => void} */
 export const editBlock = (block, onChange) => openDialog(t("Block a domain"), () => html`<${BlockForm} block=${block} onChange=${onChange} />`);
 
-/** @typedef {{ kept: string[], ignored_columns: string[] }} Remarks */
+/** @typedef {{ kept: string[], ignored_columns: string[], skipped_rows: { domain: string, reason: string }[] }} Remarks */
+
+/** @type {Record<string, string>} Why a row was skipped. */
+const REASONS = {
+  obfuscated: t("The list hides a part of this domain."),
+  invalid_domain: t("This is not a valid domain."),
+  invalid_severity: t("Its severity is not suspend, silence or noop."),
+  title: t("This looks like a title."),
+  own_domain: t("This is your own domain."),
+  allowed: t("It is among the allowed domains."),
+  covered: t("A stricter block of its parent domain covers it."),
+};
 
 /** @type {(text: string) => Promise<string[]>} The pieces of a block list, once the site has checked that all its rules fit. */
 async function checkedPieces(text) {
-  const all = pieces(text);
+  const all = await Promise.resolve(text)
+    .then(pieces)
+    .catch(() => Promise.reject(new Error(t("This file is not valid JSON. Download it again, or use a CSV file."))));
   let added = 0;
   for (const csv of all) added += (await post(BLOCKS_CSV, { csv, check_after: added }, {}, undefined)).added;
   return all;
@@ -69,14 +83,16 @@ async function checkedPieces(text) {
 function ImportForm({ split, send, onChange }) {
   const [counts, setCounts] = useState(null);
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
-    const parts = await split(await /** @type {File} */ (new FormData(form).get("file")).text());
+    const text = await /** @type {File} */ (new FormData(form).get("file")).text();
+    if (!text.trim()) throw new Error(t("The file is empty."));
+    const parts = await split(text);
     /** @type {Counts & Remarks} */
-    let sum = { added: 0, changed: 0, skipped: 0, kept: [], ignored_columns: [] };
+    let sum = { added: 0, changed: 0, skipped: 0, kept: [], ignored_columns: [], skipped_rows: [] };
     setCounts(sum);
     try {
       for (const part of parts) {
-        const { added = 0, changed = 0, skipped = 0, kept = [], ignored_columns = [] } = await send(part);
-        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped, kept: [...sum.kept, ...kept], ignored_columns }));
+        const { added = 0, changed = 0, skipped = 0, kept = [], ignored_columns = [], skipped_rows: rows = [] } = await send(part);
+        setCounts((sum = { added: sum.added + added, changed: sum.changed + changed, skipped: sum.skipped + skipped, kept: [...sum.kept, ...kept], ignored_columns, skipped_rows: [...sum.skipped_rows, ...rows] }));
       }
     } finally {
       onChange();
@@ -85,6 +101,12 @@ function ImportForm({ split, send, onChange }) {
   return html`<form class="form admin-form" onSubmit=${onSubmit}>
     <label>${t("CSV file in Mastodon's format")} <input type="file" name="file" required accept=".csv,.txt,.json" /></label>
     ${counts && html`<p role="status">${t("Added: {added}. Changed: {changed}. Skipped: {skipped}.", counts)}</p>`}
+    ${
+      counts?.skipped_rows.length > 0 &&
+      html`<ul data-about="skipped">
+        ${counts.skipped_rows.map((/** @type {Remarks["skipped_rows"][number]} */ { domain, reason }) => html`<li><bdi>${domain}</bdi>: ${REASONS[reason] ?? reason}</li>`)}
+      </ul>`
+    }
     ${counts?.kept.length > 0 && html`<p role="alert">${t("Still blocked more strictly than the list says: {names}", { names: counts.kept.join(", ") })}</p>`}
     ${counts?.ignored_columns.length > 0 && html`<p role="alert">${t("Ignored columns: {names}", { names: counts.ignored_columns.join(", ") })}</p>`}
     ${error && html`<p role="alert">${error}</p>`}
@@ -97,6 +119,7 @@ const blockRow = (block, reload) =>
   html`<h3 dir="ltr"><${ServerLink} domain=${block.domain} /></h3>
     <p class="hint">${SEVERITIES[block.severity]}${block.reject_media && ` · ${t("Reject its media")}`}</p>
     ${block.private_comment && html`<p dir="auto">${block.private_comment}</p>`}
+    ${block.public_comment && html`<p dir="auto">${t("Public comment: {text}", { text: block.public_comment })}</p>`}
     <div class="admin-actions">
       <button class="quiet-button" data-action="edit-block" onClick=${() => editBlock(block, reload)}>${t("Edit")}</button>
       <${Action} name="remove-block" send=${() => remove(`${BLOCKS}/${block.id}`)} done=${t("{domain} is no longer blocked.", { domain: block.domain })} onDone=${reload}>${t("Remove")}<//>
@@ -140,12 +163,12 @@ export function Allows({ isEnforced, version, onChange }) {
   });
   /** @type {Promise<string[]> | undefined} */
   let known;
-  /** @type {(domain: string) => Promise<Partial<Counts>>} */
+  /** @type {(domain: string) => Promise<Partial<Counts & Remarks>>} */
   const send = async (domain) => {
-    if ((await (known ??= readAllows())).includes(domain)) return { skipped: 1 };
+    if ((await (known ??= readAllows())).includes(domain)) return { skipped: 1, skipped_rows: [{ domain, reason: "allowed" }] };
     return post(ALLOWS, { domain }, {}, undefined).then(
       () => ({ added: 1 }),
-      (refusal) => (refusal.status === 422 ? { skipped: 1 } : Promise.reject(refusal)),
+      (refusal) => (refusal.status === 422 ? { skipped: 1, skipped_rows: [{ domain, reason: refusal.message }] } : Promise.reject(refusal)),
     );
   };
   return html`<section class="settings" data-about="allows">

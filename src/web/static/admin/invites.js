@@ -7,7 +7,7 @@ import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { isAdmin } from "../site/site.js";
 import { shortTime } from "../time.js";
-import { attempt, useLoaded } from "./parts.js";
+import { Action, attempt, useLoaded } from "./parts.js";
 
 const INVITES = "/api/gaggle/admin/invites";
 
@@ -40,6 +40,10 @@ export function askForResetLink({ id, username }) {
   confirm(t("Reset @{name}? This logs the account out everywhere, and removes its password, two-factor authentication and e-mail address.", { name: username }), t("Create reset link"), create);
 }
 
+/** @type {(id: string, action: "approve" | "reject") => Promise<unknown>} Decides about a sign-up. */
+export const decide = (id, action) =>
+  post(`/api/v1/admin/accounts/${id}/${action}`).catch((error) => Promise.reject(error.status === 404 ? new Error(t("This sign-up was already decided.")) : error));
+
 /** Comes before the invites, because these people are waiting. */
 function SignUps() {
   const [pending, reload, , more] = useLoaded("/api/v2/admin/accounts?status=pending");
@@ -47,8 +51,6 @@ function SignUps() {
   if (!pending || !instance) return null;
   /** @param {{ target: HTMLInputElement }} event */
   const onRequired = ({ target }) => attempt(put("/api/gaggle/admin/approval", { required: target.checked }), t("Saved.")).then(reloadInstance);
-  /** @type {(id: string, action: string, text: string) => () => Promise<void>} */
-  const decide = (id, action, text) => () => attempt(post(`/api/v1/admin/accounts/${id}/${action}`), text).then(reload);
   /** @param {Record<string, string>} account */
   const row = ({ id, username, email, invite_request: reason, created_at }) =>
     html`<li key=${id}>
@@ -58,8 +60,8 @@ function SignUps() {
         ${reason && html`<p dir="auto">${reason}</p>`}
       </div>
       <div class="admin-actions">
-        <button class="quiet-button" aria-label=${t("Reject @{name}", { name: username })} onClick=${decide(id, "reject", t("Sign-up rejected."))}>${t("Reject")}</button>
-        <button class="button" data-action="approve" aria-label=${t("Approve @{name}", { name: username })} onClick=${decide(id, "approve", t("Sign-up approved."))}>${t("Approve")}</button>
+        <${Action} name="reject" aria-label=${t("Reject @{name}", { name: username })} send=${() => decide(id, "reject")} done=${t("Sign-up rejected.")} onDone=${reload}>${t("Reject")}<//>
+        <${Action} name="approve" class="button" aria-label=${t("Approve @{name}", { name: username })} send=${() => decide(id, "approve")} done=${t("Sign-up approved.")} onDone=${reload}>${t("Approve")}<//>
       </div>
     </li>`;
   return html`<section class="settings" data-about="sign-ups">
@@ -82,7 +84,7 @@ function InviteForm({ byEmail, onCreated }) {
     const invite = await post(INVITES, Object.fromEntries(new FormData(form)), {}, until);
     if (byEmail) {
       closeDialog();
-      notice.set(t("The invite is being sent."));
+      notice.set(t("The invite is being sent. You will be notified if that fails."));
     } else showLink(t("Invite link"), invite);
     onCreated();
   });

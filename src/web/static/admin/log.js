@@ -38,7 +38,7 @@ const ACTIONS = {
   grant_role: (names) => rich("{by} gave a role to {name}", names),
   import_domain_blocks: (names) => rich("{by} imported domain blocks", names),
   reject_account: (names) => rich("{by} rejected a sign-up", names),
-  reject_accounts: (names) => rich("{by} rejected sign-ups", names),
+  reject_accounts: (names) => rich("{by} selected sign-ups to reject", names),
   reject_appeal: (names) => rich("{by} rejected an appeal by {name}", names),
   reject_trend: (names) => rich("{by} removed a trend", names),
   remove_emoji: (names) => rich("{by} removed an emoji", names),
@@ -52,18 +52,21 @@ const ACTIONS = {
   revoke_invite: (names) => rich("{by} revoked an invite", names),
   revoke_role: (names) => rich("{by} revoked the role of {name}", names),
   send_invite: (names) => rich("{by} e-mailed an invite", names),
+  queue_invite: (names) => rich("{by} asked for an invite to be e-mailed", names),
+  skip_accounts: (names) => rich("A bulk action by {by} skipped accounts", names),
+  withdraw_warning: (names) => rich("{by} withdrew a warning of {name}", names),
   disable_account: (names) => rich("{by} disabled the login of {name}", names),
   enable_account: (names) => rich("{by} enabled the login of {name}", names),
   silence_account: (names) => rich("{by} silenced {name}", names),
-  silence_accounts: (names) => rich("{by} silenced accounts", names),
+  silence_accounts: (names) => rich("{by} selected accounts to silence", names),
   suspend_account: (names) => rich("{by} suspended {name}", names),
-  suspend_accounts: (names) => rich("{by} suspended accounts", names),
+  suspend_accounts: (names) => rich("{by} selected accounts to suspend", names),
   unassign_report: (names) => rich("{by} unassigned a report about {name}", names),
   undo_bulk_action: (names) => rich("{by} undid a bulk action", names),
   unsilence_account: (names) => rich("{by} unsilenced {name}", names),
-  unsilence_accounts: (names) => rich("{by} unsilenced accounts", names),
+  unsilence_accounts: (names) => rich("{by} selected accounts to unsilence", names),
   unsuspend_account: (names) => rich("{by} unsuspended {name}", names),
-  unsuspend_accounts: (names) => rich("{by} unsuspended accounts", names),
+  unsuspend_accounts: (names) => rich("{by} selected accounts to unsuspend", names),
   update_domain_block: (names) => rich("{by} changed a domain block", names),
   update_ip_block: (names) => rich("{by} changed an IP block", names),
   warn_account: (names) => rich("{by} warned {name}", names),
@@ -74,9 +77,9 @@ export function renderEvent({ created_at: at, by, action, account, detail }) {
   // The log does not name the author of a post that is not public.
   const names = { by: by ? html`<${Handle} name=${by} />` : t("An operator"), name: account ? html`<${Handle} name=${account} />` : t("an unnamed account") };
   const shown = ACTIONS[action]?.(names) ?? html`${names.by} ${action.replaceAll("_", " ")} ${account && names.name}`;
-  const isId = /_(action|post|report)$/.test(action);
+  const isId = /_(action|post|report|wave)$/.test(action);
   return html`<p>${shown}${detail && !isId && html`: <bdi>${detail}</bdi>`}</p>
-    <p class="hint"><time datetime=${at}>${shortTime(at)}</time>${detail && isId && ` · ${detail}`}</p>`;
+    <p class="hint"><time datetime=${at}>${shortTime(at)}</time>${/_report$/.test(action) && html` · <a href="/admin/reports">${t("Reports")}</a>`}</p>`;
 }
 
 export default function Log() {

@@ -41,30 +41,32 @@ export function useLoaded(path) {
 
 /**
  * Waits for a request, and reports its outcome.
- * @param {Promise<unknown>} request
- * @param {string} done
+ * @param {Promise<any>} request
+ * @param {string | ((result: any) => string)} done
  * @returns {Promise<boolean>} Whether it succeeded.
  */
 export const attempt = (request, done) =>
   request.then(
-    () => (notice.set(done), true),
+    (result) => (notice.set(typeof done === "string" ? done : done(result)), true),
     (refusal) => (notice.set(refusal.message), false),
   );
 
 /**
  * A button that sends one request at a time. If its row disappears afterwards, the title takes the focus.
- * @param {{ name: string, send: () => Promise<unknown>, done: string, onDone: () => unknown, children: unknown }} props
+ * @param {{ name: string, send: () => Promise<unknown>, done: string | ((result: any) => string), onDone: () => unknown, children: unknown, [attribute: string]: unknown }} props
  */
-export function Action({ name, send, done, onDone, children }) {
+export function Action({ name, send, done, onDone, children, ...attributes }) {
   const isBusy = useRef(false);
   const onClick = async () => {
     if (isBusy.current) return;
     isBusy.current = true;
-    if (await attempt(send(), done)) await onDone();
+    // A rejection may mean that somebody else has decided, so the list is read again in any case.
+    await attempt(send(), done);
+    await onDone();
     isBusy.current = false;
     setTimeout(() => document.activeElement === document.body && focusTitle());
   };
-  return html`<button type="button" class="quiet-button" data-action=${name} onClick=${onClick}>${children}</button>`;
+  return html`<button type="button" class="quiet-button" ...${attributes} data-action=${name} onClick=${onClick}>${children}</button>`;
 }
 
 /**

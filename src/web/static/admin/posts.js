@@ -1,11 +1,13 @@
 // Posts as moderators see them, and the list of removed posts.
 
 import { html } from "../vendor/preact-htm.js";
-import { put, remove } from "../api.js";
+import { remove } from "../api.js";
 import { Gallery } from "../components/gallery.js";
 import { AudienceMarks } from "../components/visibility.js";
 import { content } from "../content.js";
+import { openDialog } from "../dialog.js";
 import { t } from "../lib/i18n.js";
+import { RemoveForm } from "../site/report.js";
 import { Ago } from "../time.js";
 import { Action, Handle, Listing } from "./parts.js";
 
@@ -18,15 +20,13 @@ import { Action, Handle, Listing } from "./parts.js";
 export function ModeratedPost({ status, isRemoved, isHidden = isRemoved, onChange }) {
   const path = `/api/gaggle/admin/removed/${status.id}`;
   const files = status.media_attachments.length;
+  const askToRemove = () => openDialog(t("Remove this post?"), () => html`<${RemoveForm} status=${status} onDone=${onChange} />`);
   const actions = html`<div class="admin-actions">
-    <${Action}
-      name=${isRemoved ? "restore" : "remove"}
-      send=${() => (isRemoved ? remove(path) : put(path, { send_email_notification: true }))}
-      done=${isRemoved ? t("Post restored.") : t("Post removed.")}
-      onDone=${onChange}
-    >
-      ${isRemoved ? t("Restore post") : t("Remove post")}
-    <//>
+    ${
+      isRemoved
+        ? html`<${Action} name="restore" send=${() => remove(path)} done=${t("Post restored.")} onDone=${onChange}>${t("Restore post")}<//>`
+        : html`<button class="quiet-button" data-action="remove" onClick=${askToRemove}>${t("Remove post")}</button>`
+    }
   </div>`;
   return html`<div class="admin-post">
     <p class="hint">

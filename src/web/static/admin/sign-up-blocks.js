@@ -43,7 +43,7 @@ function Blocks({ kind, title, hint, children }) {
     <h2>${title}</h2>
     <p>${hint}</p>
     <form class="form admin-form" onSubmit=${onSubmit}>
-      ${children} ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+      ${children} ${error && html`<p role="alert">${error}</p>`}
       <button class="button" data-action="add-block" disabled=${isBusy}>${t("Add block")}</button>
     </form>
     <${Listing} key=${version} path="${path}?limit=20" empty=${t("Nothing is blocked.")} render=${row} />

@@ -55,7 +55,7 @@ function Texts({ saved }) {
         <option value="true" defaultSelected=${Boolean(saved.publish_blocks)}>${t("Public, with full domains and public comments")}</option>
       </select>
     </label>
-    ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+    ${error && html`<p role="alert">${error}</p>`}
     <button class="button" data-action="save-site" disabled=${isBusy}>${t("Save")}</button>
   </form>`;
 }
@@ -86,6 +86,8 @@ function Emoji() {
     const data = new FormData(form);
     const files = /** @type {File[]} */ (data.getAll("file"));
     const taken = new Set(all.map((/** @type {import("../lib/entities.js").Emoji} */ emoji) => emoji.shortcode));
+    /** @type {string[]} */
+    const failures = [];
     try {
       for (const file of files) {
         const typed = files.length === 1 && String(data.get("shortcode")).trim();
@@ -93,8 +95,9 @@ function Emoji() {
         let name = typed || nameOf(file);
         for (let number = 2; !typed && taken.has(name.toLowerCase()); number++) name = `${nameOf(file).slice(0, 28)}_${number}`;
         taken.add(name.toLowerCase());
-        await sendFile("PUT", pathOf(name), ["file", file]);
+        await sendFile("PUT", pathOf(name), ["file", file]).catch(({ message }) => failures.push(`${file.name}: ${message}`));
       }
+      if (failures.length > 0) throw new Error([t("Added: {added}. Not added:", { added: files.length - failures.length }), ...failures].join("\n"));
       form.reset();
       setSuggested("");
     } finally {
@@ -112,7 +115,7 @@ function Emoji() {
     <form class="form admin-form" onSubmit=${onSubmit}>
       <label>${t("Name (a-z, 0-9 and _)")} <input name="shortcode" placeholder=${suggested} autocapitalize="none" spellcheck=${false} /></label>
       <label>${t("Picture")} <input name="file" type="file" required multiple onChange=${suggest} accept=${PICTURE_TYPES} /></label>
-      ${error && html`<p role="alert">${error.replace(/^Validation failed: /, "")}</p>`}
+      ${error && html`<p role="alert" class="lines-kept">${error}</p>`}
       <button class="button" data-action="add-emoji" disabled=${isBusy}>${t("Add emoji")}</button>
     </form>`;
 }

@@ -12,22 +12,40 @@ import { Top } from "../top.js";
 import { LoadedHoldOffer } from "./hold-offer.js";
 import "./parts.js";
 
-/** @type {Record<string, { title: string, View: Function, isForAdmins?: boolean }>} */
-const SECTIONS = {
-  reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
-  appeals: { title: t("Appeals"), View: onDemand(() => import("./appeals.js")) },
-  waves: { title: t("Spam waves"), View: onDemand(() => import("./waves.js")) },
-  accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
-  invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
-  trends: { title: t("Trends"), View: onDemand(() => import("./trends.js")) },
-  "sign-up-blocks": { title: t("Sign-up blocks"), View: onDemand(() => import("./sign-up-blocks.js")), isForAdmins: true },
-  removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
-  site: { title: t("Site"), View: onDemand(() => import("./site.js")), isForAdmins: true },
-  config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },
-  federation: { title: t("Federation"), View: onDemand(() => import("./federation.js")), isForAdmins: true },
-  announcements: { title: t("Announcements"), View: onDemand(() => import("./announcements.js")), isForAdmins: true },
-  log: { title: t("Log"), View: onDemand(() => import("./log.js")) },
-};
+/** @typedef {{ title: string, View: Function, isForAdmins?: boolean }} Page */
+
+/** @type {{ title: string, pages: Record<string, Page> }[]} The pages by subject. */
+const GROUPS = [
+  { title: t("Overview"), pages: { overview: { title: t("Overview"), View: onDemand(() => import("./overview.js")) } } },
+  {
+    title: t("Moderation"),
+    pages: {
+      reports: { title: t("Reports"), View: onDemand(() => import("./reports.js")) },
+      appeals: { title: t("Appeals"), View: onDemand(() => import("./appeals.js")) },
+      waves: { title: t("Spam waves"), View: onDemand(() => import("./waves.js")) },
+      trends: { title: t("Trends"), View: onDemand(() => import("./trends.js")) },
+      removed: { title: t("Removed"), View: onDemand(() => import("./posts.js")) },
+    },
+  },
+  {
+    title: t("Members"),
+    pages: {
+      accounts: { title: t("Accounts"), View: onDemand(() => import("./account-list.js")) },
+      invites: { title: t("Invites"), View: onDemand(() => import("./invites.js")) },
+      "sign-up-blocks": { title: t("Sign-up blocks"), View: onDemand(() => import("./sign-up-blocks.js")), isForAdmins: true },
+    },
+  },
+  {
+    title: t("Site"),
+    pages: {
+      site: { title: t("Name, rules and contact"), View: onDemand(() => import("./site.js")), isForAdmins: true },
+      config: { title: t("Settings"), View: onDemand(() => import("./config.js")), isForAdmins: true },
+      federation: { title: t("Federation"), View: onDemand(() => import("./federation.js")), isForAdmins: true },
+      announcements: { title: t("Announcements"), View: onDemand(() => import("./announcements.js")), isForAdmins: true },
+    },
+  },
+  { title: t("Log"), pages: { log: { title: t("Log"), View: onDemand(() => import("./log.js")) } } },
+];
 
 export default function Administration() {
   const { path, key } = useSignal(place);
@@ -35,15 +53,27 @@ export default function Administration() {
   const isFederating = useSignal(federates);
   // The role may have changed since the page was loaded.
   useEffect(() => void findMe(), []);
-  useEffect(() => void document.querySelector(".admin-sections [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" }), [path]);
+  useEffect(() => {
+    for (const link of document.querySelectorAll(":is(.admin-groups, .admin-sections) [aria-current]")) link.scrollIntoView({ block: "nearest", inline: "center" });
+  }, [path]);
   const top = html`<${Top} title=${t("Administration")} hasBack />`;
   if (!isStaff()) return html`${top}<p class="empty">${t("Only admins and moderators can open this page.")}</p>`;
-  const sections = Object.entries(SECTIONS).filter(([name, { isForAdmins }]) => (!isForAdmins || isAdmin()) && (name !== "federation" || isFederating));
-  const [open, { View }] = sections.find(([name]) => path === `/admin/${name}`) ?? sections[0];
+  /** @type {(entry: [string, Page]) => boolean} */
+  const isOffered = ([name, { isForAdmins }]) => (!isForAdmins || isAdmin()) && (name !== "federation" || isFederating);
+  const groups = GROUPS.map(({ title, pages }) => ({ title, pages: Object.entries(pages).filter(isOffered) })).filter(({ pages }) => pages.length > 0);
+  const all = groups.flatMap(({ pages }) => pages);
+  const [open, { View }] = all.find(([name]) => path === `/admin/${name}`) ?? all[0];
+  const group = groups.find(({ pages }) => pages.some(([name]) => name === open)) ?? groups[0];
   return html`${top}
-    <nav class="sections admin-sections" aria-label=${t("Administration")}>
-      ${sections.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
+    <nav class="tabs admin-groups" aria-label=${t("Administration")}>
+      ${groups.map((one) => html`<a href="/admin/${one.pages[0][0]}" aria-current=${one === group ? "page" : undefined}>${one.title}</a>`)}
     </nav>
+    ${
+      group.pages.length > 1 &&
+      html`<nav class="sections admin-sections" aria-label=${group.title}>
+        ${group.pages.map(([name, { title }]) => html`<a href="/admin/${name}" aria-current=${name === open ? "page" : undefined}>${title}</a>`)}
+      </nav>`
+    }
     ${isAdmin() && ["waves", "federation"].includes(open) && html`<${LoadedHoldOffer} />`}
     <${View} key=${`${open} ${key}`} />`;
 }

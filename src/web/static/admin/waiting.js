@@ -16,8 +16,8 @@ const QUEUES = [
   ["/api/gaggle/admin/waves", (count) => t("Possible spam waves: {count}", { count }), "/admin/waves"],
 ];
 
-/** Links to the queues that are not empty. No stream reports them, so they are read again when the window gets the focus. */
-export default function Waiting() {
+/** Links to the queues that are not empty, or else the children. No stream reports them, so they are read again when the window gets the focus. */
+export default function Waiting(/** @type {{ children?: unknown }} */ { children }) {
   const [counts, setCounts] = useState([]);
   useEffect(() => {
     const read = () => Promise.all(QUEUES.map(async ([path]) => (await get(path)).length)).then(setCounts, () => {});
@@ -25,6 +25,7 @@ export default function Waiting() {
     addEventListener("focus", read);
     return () => removeEventListener("focus", read);
   }, []);
+  if (counts.length > 0 && counts.every((/** @type {number} */ count) => count === 0)) return children;
   return QUEUES.map(([, label, to], index) => {
     const count = counts[index];
     return count > 0 && html`<a class="view-link" href=${to}>${icon("shield")} ${label(count < COUNT_MAX ? count : `${COUNT_MAX}+`)}</a>`;

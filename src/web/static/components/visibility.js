@@ -69,16 +69,17 @@ export const visibilityOptions = (levels) => levels.map((level) => html`<option 
  * The composer's selector. It is a native `<select>`, which works with keyboards, screen readers and phones' own pickers.
  * @param {object} props
  * @param {Visibility} props.value
+ * @param {Visibility} [props.widest] The widest that is offered.
  * @param {string} props.hintId The id of the `AudienceHint` that describes it.
  * @param {(value: Visibility) => void} [props.onChange] Omitted if the visibility cannot be changed.
  */
-export function VisibilitySelect({ value, hintId, onChange }) {
+export function VisibilitySelect({ value, widest = "public", hintId, onChange }) {
   /** @param {{ target: HTMLSelectElement }} event */
   const change = ({ target }) => onChange?.(/** @type {Visibility} */ (target.value));
   return html`<label class="visibility-select ${value}">
     ${icon(LEVELS[value].symbol)}
     <select name="visibility" aria-label=${t("Visibility")} aria-describedby=${hintId} value=${value} disabled=${!onChange} onChange=${change}>
-      ${visibilityOptions(ORDER)}
+      ${visibilityOptions(ORDER.filter((level) => !isWider(level, widest)))}
     </select>
   </label>`;
 }

@@ -21,33 +21,34 @@ const TYPES = `${PICTURE_TYPES},video/mp4,video/quicktime,video/webm,video/ogg,a
 /** The progress of an attachment that the post has already. */
 const ATTACHED = new Signal({ sent: 1 });
 
-/** @type {(text: string) => Media} Parses the text of a draft. */
-export const mediaOf = (text) => (text ? JSON.parse(text) : { items: [], sensitive: Boolean(me.value?.source?.sensitive) });
+/** @typedef {import("./draft.js").Field<Media>} Field */
 
-/** @type {(media?: Media) => string} The text that a draft stores. */
-export const mediaText = (media) => (media?.items.length ? JSON.stringify(media) : "");
+/** @type {(field: Field) => Media} */
+const mediaIn = ({ value }) => value ?? { items: [], sensitive: Boolean(me.value?.source?.sensitive) };
 
-/** @type {(status: import("../lib/entities.js").Status) => Media} The draft for editing a post. */
-export const mediaOfStatus = ({ media_attachments: all, sensitive, spoiler_text: warning }) => ({
-  items: all.map((attached) => ({ key: attached.id, type: attached.type, description: attached.description ?? "", attached })),
-  // A warning implies the mark, so removing the warning removes it.
-  sensitive: sensitive && !warning,
-});
+/** @type {(status: { media_attachments: import("../lib/entities.js").Attachment[], sensitive: boolean }) => Media | null} The attachments of a post, for editing. */
+export function mediaOfStatus({ media_attachments: all, sensitive }) {
+  const items = all.map((attached) => ({ key: attached.id, type: attached.type, description: attached.description ?? "", attached }));
+  return items.length > 0 ? { items, sensitive } : null;
+}
 
-/** @type {(draft: Signal, change: Partial<Media>) => void} */
-const update = (draft, change) => draft.set(mediaText({ ...mediaOf(draft.value), ...change }));
+/** @type {(field: Field, change: Partial<Media>) => void} */
+function update(field, change) {
+  const media = { ...mediaIn(field), ...change };
+  field.set(media.items.length > 0 ? media : null);
+}
 
 /** @type {(item: { type: string }) => boolean} */
 const isPlayable = ({ type }) => /^(video|gifv|audio)/.test(type);
 
 /**
  * Adds files to a draft, and starts to upload them.
- * @param {Signal} draft
+ * @param {Field} draft
  * @param {Iterable<File>} files
  */
 function attach(draft, files) {
   for (const file of files) {
-    const { items } = mediaOf(draft.value);
+    const { items } = mediaIn(draft);
     const count = site.value.max_attachments ?? ITEMS_MAX;
     if (items.length >= count || (items.length > 0 && [file, ...items].some(isPlayable))) {
       notice.set(t("A post can have up to {count} pictures, or one video or audio file.", { count }));
@@ -61,7 +62,7 @@ function attach(draft, files) {
 
 /**
  * The event handlers with which a form takes pasted and dropped files.
- * @param {Signal} draft
+ * @param {Field} draft
  */
 export function fileHandlers(draft) {
   /** @type {(event: Event, data: DataTransfer | null) => void} */
@@ -96,7 +97,7 @@ export function FileButton({ accept, multiple, onFiles, children, ...attributes 
     <input type="file" hidden accept=${accept} multiple=${multiple} onChange=${onChange} />`;
 }
 
-/** @param {{ draft: Signal }} props */
+/** @param {{ draft: Field }} props */
 export const AttachButton = ({ draft }) =>
   html`<${FileButton}
     class="icon-button attach"
@@ -150,9 +151,9 @@ function Row({ item, number, isLarge, onDescribe, onChange, onRemove, onMove }) 
   </li>`;
 }
 
-/** @param {{ draft: Signal }} props */
+/** @param {{ draft: Field }} props */
 export function DraftAttachments({ draft }) {
-  const { items, sensitive } = mediaOf(useSignal(draft));
+  const { items, sensitive } = mediaIn(draft);
   // The picture stays large when its field loses the focus: shrinking would move the button that is being clicked.
   const [described, setDescribed] = useState("");
   if (items.length === 0) return null;

@@ -12,8 +12,8 @@ const PAUSE = 400;
 /** @type {(event: Event) => void} A link in the preview must not lead away from the editor. */
 const stay = (event) => event.preventDefault();
 
-/** @param {{ text: string }} props */
-export default function Preview({ text }) {
+/** @param {{ text: string, isPlain?: boolean }} props A plain one has no frame and no label. */
+export default function Preview({ text, isPlain }) {
   const [shown, setShown] = useState(null);
   useEffect(() => {
     const control = new AbortController();
@@ -30,5 +30,10 @@ export default function Preview({ text }) {
   }, [text]);
   if (!shown) return null;
   if (shown.error) return html`<p class="audience-hint widened" role="alert">${shown.error}</p>`;
-  return html`<section class="text draft-preview" dir="auto" aria-label=${t("Preview")} onClick=${stay}>${content(shown.content, shown.emojis, { account: me.value })}</section>`;
+  const rendered = content(shown.content, shown.emojis, { account: me.value });
+  if (isPlain) return html`<div class="text" dir="auto">${rendered}</div>`;
+  return html`<section class="draft-preview" aria-label=${t("Preview")} onClick=${stay}>
+    <p class="hint" aria-hidden="true">${t("Preview")}</p>
+    <div class="text" dir="auto">${rendered}</div>
+  </section>`;
 }

@@ -11,6 +11,8 @@ import { me } from "../me.js";
 import { PersonRow, useRelations } from "../people.js";
 import { Post } from "../post.js";
 import { keepPerson, keepPost, notice } from "../posts.js";
+import { go, place } from "../router.js";
+import { useSignal } from "../signal.js";
 import { Choice, Top } from "../top.js";
 
 /** @typedef {{ history: { uses: string }[] }} Trend */
@@ -63,8 +65,11 @@ function Tab({ name }) {
 }
 
 export default function View() {
-  const [name, setName] = useAnswer("explore", "posts");
   const names = Object.keys(TABS).filter((one) => me.value || one !== "people");
+  const chosen = useSignal(place).query.get("tab");
+  const name = names.find((one) => one === chosen) ?? "posts";
+  /** @param {string} tab */
+  const setName = (tab) => go(`/explore?tab=${tab}`, { replace: true });
   return html`<${Top} title=${t("Explore")} />
     <${Choice} options=${Object.fromEntries(names.map((one) => [TABS[one].title, one]))} chosen=${name} onChoose=${setName} />
     <${Tab} key=${name} name=${name} />`;

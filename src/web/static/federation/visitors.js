@@ -2,7 +2,7 @@
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { Placeholders } from "../components/placeholders.js";
-import { share } from "../compose.js";
+import { share } from "../composer/open.js";
 import { openDialog } from "../dialog.js";
 import { federates, isRemote } from "../lib/federation.js";
 import { t } from "../lib/i18n.js";

@@ -55,6 +55,7 @@
  * @typedef {object} Conversation
  * @property {string} id
  * @property {Account[]} accounts The other participants.
+ * @property {number} [missing_accounts] The further participants, whose accounts are deleted or suspended.
  * @property {boolean} unread
  * @property {Status} last_status
  */

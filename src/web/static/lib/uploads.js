@@ -176,6 +176,16 @@ export function transferOf(key, file) {
 }
 
 /**
+ * Keeps the file of an attachment whose post was deleted for a redraft. The server keeps it only for a day.
+ * @param {Item} item
+ */
+export async function keepCopy({ key, attached: upload }) {
+  const response = await fetch(upload?.url ?? "", { credentials: "include" });
+  const file = response.ok && (await response.blob());
+  if (file) await stored((store) => store.put({ file, upload, at: Date.now() }, key));
+}
+
+/**
  * Cancels or deletes the upload of an item that was removed from its draft.
  * @param {Item} item
  */
@@ -199,12 +209,15 @@ export async function sweep() {
 
 /**
  * The parameters that attach these items to a post, once all are uploaded.
- * @param {{ items: Item[], sensitive: boolean }} [media]
+ * @param {{ items: Item[], sensitive: boolean } | null} [media]
  */
 export async function mediaParams(media) {
   if (!media?.items.length) return {};
   /** @type {(item: Item) => Promise<{ id: string, description: string }>} */
-  const describe = async ({ key, attached, description }) => ({ id: (attached ?? (await transferOf(key).done)).id, description });
+  const describe = async ({ key, attached, description }) => {
+    const upload = attached && !(await stored((store) => store.getKey(key))) ? attached : await transferOf(key).done;
+    return { id: upload.id, description };
+  };
   const attributes = await Promise.all(media.items.map(describe));
   return { media_ids: attributes.map(({ id }) => id), media_attributes: attributes, sensitive: media.sensitive };
 }

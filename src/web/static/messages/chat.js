@@ -18,7 +18,7 @@ import { go } from "../router.js";
 import { useSignal } from "../signal.js";
 import { fullTime } from "../time.js";
 import { Top } from "../top.js";
-import { chatWith, loadMoreConversations, useInbox, useMarkShownRead } from "./conversations.js";
+import { chatWith, loadMoreConversations, othersIn, useInbox, useMarkShownRead } from "./conversations.js";
 import { safetyItems } from "./safety.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
@@ -28,9 +28,17 @@ const PAGE = 40;
 const clock = new Intl.DateTimeFormat(locale, { timeStyle: "short" });
 const calendar = new Intl.DateTimeFormat(locale, { dateStyle: "full" });
 
-/** @type {(status: { content: string }) => string} The HTML without the mentions that address it. */
+const LEADING_MENTION = /^<p><span class="h-card"><a [^>]*>@<span>[^<]*<\/span><\/a><\/span>( +|(?=<\/p>))/;
+
+/** @type {(status: { content: string }) => string} The HTML without the mentions that address it. A repeated one was typed, and stays. */
 export function messageContent({ content }) {
-  return content.replace(/^<p>(<span class="h-card"><a [^>]*>@<span>[^<]*<\/span><\/a><\/span>( +|(?=<\/p>)))+/, "<p>");
+  const seen = new Set();
+  let rest = content;
+  for (let found = LEADING_MENTION.exec(rest); found && !seen.has(found[0].trim()); found = LEADING_MENTION.exec(rest)) {
+    seen.add(found[0].trim());
+    rest = `<p>${rest.slice(found[0].length)}`;
+  }
+  return rest.replace(/^<p><\/p>(?=.)/s, "");
 }
 
 /** @param {{ id: string, previous?: string, isGroup: boolean }} props */
@@ -64,7 +72,7 @@ function Message({ id, previous, isGroup }) {
 }
 
 /** @param {{ of: Conversation }} props */
-function History({ of: { id, accounts, last_status: last } }) {
+function History({ of: { id, accounts, missing_accounts: missing = 0, last_status: last } }) {
   const list = useList(`/api/gaggle/conversations/${id}/statuses?limit=${PAGE}`, { isKept: true });
   const { ids, waiting, next, isBusy, error } = useSignal(list.state);
   useEffect(() => void list.refresh(), [last]);
@@ -79,7 +87,7 @@ function History({ of: { id, accounts, last_status: last } }) {
   return html`${error && html`<p class="empty" role="alert">${error}</p>`}
     ${next && ids.length >= PAGE && html`<p class="day"><button class="quiet-button" data-action="older" onClick=${() => list.more()}>${t("Show older messages")}</button></p>`}
     <div role="log" aria-label=${t("Messages")}>
-      ${shown.map((one, index) => html`<${Message} key=${one} id=${one} previous=${shown[index - 1]} isGroup=${accounts.length > 1} />`)}
+      ${shown.map((one, index) => html`<${Message} key=${one} id=${one} previous=${shown[index - 1]} isGroup=${accounts.filter((one) => one.id !== me.value?.id).length + missing > 1} />`)}
     </div>`;
 }
 
@@ -91,9 +99,14 @@ export function Chat({ query }) {
   const { items, next, isLoaded } = useInbox();
   const ids = query.get("with")?.split(",").filter((id) => /^\d+$/.test(id));
   const address = ids && chatWith(ids.map((id) => ({ id })));
-  const conversation = items.find(({ id, accounts }) => (ids ? chatWith(accounts) === address : id === query.get("id")));
   const [named, setNamed] = useState(null);
   const [error, setError] = useState("");
+  // Once a participant is deleted, the conversation no longer lists all the accounts in the address.
+  const shownId = useRef(query.get("id"));
+  /** @type {(one: Conversation) => boolean} */
+  const isWithOthers = (one) => Boolean(error && one.missing_accounts) && othersIn(one).length + (one.missing_accounts ?? 0) === ids?.length && othersIn(one).every(({ id }) => ids?.includes(id));
+  const conversation = items.find((one) => one.id === shownId.current || (!one.missing_accounts && chatWith(one.accounts) === address)) ?? items.find(isWithOthers);
+  if (conversation) shownId.current = conversation.id;
   const scroller = useRef();
   useEffect(() => void (ids && Promise.all(ids.map((id) => get(`/api/v1/accounts/${id}`))).then(setNamed, (failure) => setError(failure.message))), []);
   useEffect(() => void (!conversation && next && loadMoreConversations()), [next]);
@@ -111,18 +124,29 @@ export function Chat({ query }) {
     return isMissing ? html`<${Top} title=${t("Messages")} hasBack /><p class="empty">${t("This conversation is not available.")}</p>` : html`<${ViewPlaceholder} />`;
   }
   /** @type {Account[]} A note to self has no other participants. */
-  const shown = people.length > 0 ? people : [me.value];
-  const title = shown.map((one, index) => html`${index > 0 && ", "}${richNameOf(one)} <a class="acct" href="/@${one.acct}">@${one.acct}</a>`);
+  const shown = conversation ? othersIn(conversation) : people.length > 0 ? people : [me.value];
+  const missing = conversation?.missing_accounts ?? 0;
+  const names = [...shown.map((one) => html`${richNameOf(one)} <a class="acct" dir="ltr" href="/@${one.acct}">@${one.acct}</a>`), ...Array(missing).fill(t("Deleted account"))];
+  const isGroup = names.length > 1;
+  const title = isGroup ? t("Group of {count}", { count: names.length + 1 }) : names;
   // A reply also reaches participants that the conversation no longer lists, so it needs a parent that names only these.
   const last = conversation?.last_status;
   const parent = last && chatWith([last.account, ...last.mentions]) === chatWith(people) ? last.id : undefined;
-  const options = safetyItems(people, last, () => people.length === 1 && go("/conversations"));
+  const options = safetyItems(missing > 0 ? shown : people, last, () => people.length === 1 && go("/conversations"));
   return html`<${Top} title=${title} hasBack>${options.length > 0 && html`<${Menu} label=${t("Conversation options")} items=${options} />`}<//>
+    ${isGroup && html`<p class="participants" tabindex="0">${names.map((name) => html`<span>${name}</span>`)}</p>`}
     <div class="chat" ref=${scroller}>
       <div>
         <p class="day">${OPERATOR_NOTE}</p>
         ${conversation && html`<${History} key=${conversation.id} of=${conversation} />`}
       </div>
     </div>
-    <${Compose} purpose="message ${shown.map(({ id }) => id).sort().join()}" reply=${parent} to=${people} only="direct" />`;
+    ${
+      missing > 0
+        ? html`<p class="view-note" data-about="closed">
+            ${t("A participant's account was deleted or suspended, so you cannot write here.")}${" "}
+            ${shown.length > 0 && html`<a href=${chatWith(shown)}>${t("Write to the others")}</a>`}
+          </p>`
+        : html`<${Compose} purpose="message ${shown.map(({ id }) => id).sort().join()}" reply=${parent} to=${people} only="direct" />`
+    }`;
 }

@@ -60,8 +60,11 @@ export const chatWith = (accounts) => `/conversations?with=${[...new Set(account
 /** @type {(status: import("../lib/entities.js").Status) => string | undefined} The URL of a direct message's chat, if the inbox lists it. */
 export function chatOf({ visibility, account, mentions }) {
   const address = chatWith([account, ...mentions]);
-  return visibility === "direct" && current().items.some(({ accounts }) => chatWith(accounts) === address) ? address : undefined;
+  return visibility === "direct" && current().items.some((one) => !one.missing_accounts && chatWith(one.accounts) === address) ? address : undefined;
 }
+
+/** @type {(conversation: Conversation) => import("../lib/entities.js").Account[]} The other participants. A note to self has its writer. */
+export const othersIn = ({ accounts, missing_accounts: missing }) => accounts.filter(({ id }) => !missing || id !== me.value?.id);
 
 /** @param {Change} change */
 function apply(change) {

@@ -18,11 +18,10 @@ import { useSignal } from "../signal.js";
 import { Ago } from "../time.js";
 import { Top } from "../top.js";
 import { Chat, messageContent } from "./chat.js";
-import { loadMoreConversations, markRead, markUnread, reloadConversations, removeConversation, useInbox } from "./conversations.js";
+import { loadMoreConversations, markRead, markUnread, othersIn, reloadConversations, removeConversation, useInbox } from "./conversations.js";
 import { RecipientPicker } from "./recipients.js";
 import { safetyItems } from "./safety.js";
 
-/** @typedef {import("../lib/entities.js").Account} Account */
 /** @typedef {import("../lib/entities.js").Conversation} Conversation */
 /** @typedef {import("../lib/entities.js").Status} Status */
 
@@ -37,28 +36,28 @@ function menuOf(conversation) {
   return [
     conversation.unread ? ["check", t("Mark as read"), () => markRead(conversation)] : ["mail", t("Mark as unread"), () => markUnread(conversation)],
     ["trash", t("Remove conversation"), () => confirm(question, t("Remove"), remove)],
-    ...safetyItems(conversation.accounts, conversation.last_status),
+    ...safetyItems(othersIn(conversation), conversation.last_status),
   ];
 }
 
 /** @param {{ conversation: Conversation }} props */
 function Row({ conversation }) {
-  const { id, accounts, unread } = conversation;
+  const { id, missing_accounts: missing = 0, unread } = conversation;
   /** @type {Status} The shared copy reflects edits. */
   const status = useSignal(signalOf(conversation.last_status.id)) ?? conversation.last_status;
-  /** @type {Account[]} A note to self has no other participants. */
-  const people = accounts.length > 0 ? accounts : [status.account];
-  const sender = status.account.id === me.value?.id ? `${t("You:")} ` : people.length > 1 && `@${status.account.acct}: `;
+  const people = othersIn(conversation);
+  const deleted = Array(missing).fill(t("Deleted account"));
+  const sender = status.account.id === me.value?.id ? `${t("You:")} ` : people.length > 1 && html`<bdi dir="ltr">@${status.account.acct}</bdi>: `;
   const text = status.spoiler_text ? t("Content warning: {text}", { text: status.spoiler_text }) : plain(messageContent(status)) || attachmentSummary(status) || plain(status.content);
-  const names = people.map(bothNamesOf).join(", ");
+  const names = [...people.map(bothNamesOf), ...deleted].join(", ");
   const label = unread ? t("Unread conversation with {names}", { names }) : t("Conversation with {names}", { names });
   const excerpt = `conversation-${id}`;
   return html`<article class="conversation ${unread ? "unread" : ""}" tabindex="-1" aria-label=${label} aria-describedby=${excerpt}>
-    <${Avatar} of=${people[0]} />
+    ${people[0] ? html`<${Avatar} of=${people[0]} />` : html`<span class="avatar nobody">${icon("user")}</span>`}
     <div class="who">
       <header>
-        <span class="name">${people.map((one, at) => [at > 0 && ", ", richNameOf(one)])}</span>
-        <span class="acct">${people.map(({ acct }) => `@${acct}`).join(", ")}</span>
+        <span class="name">${people.length + missing > 1 && `${t("Group of {count}", { count: people.length + missing + 1 })}: `}${[...people.map(richNameOf), ...deleted].map((name, at) => [at > 0 && ", ", name])}</span>
+        <span class="acct" dir="ltr">${people.map(({ acct }) => `@${acct}`).join(", ")}</span>
         ${unread && html`<span class="unread-dot" title=${t("Unread")}></span>`}
         <span class="when"><${Ago} at=${status.created_at} /></span>
       </header>

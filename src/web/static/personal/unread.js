@@ -2,6 +2,7 @@
 
 import { account as owner, get, getPage, post } from "../api.js";
 import { isBefore, listAt } from "../lists.js";
+import { refreshRelation } from "../people.js";
 import { keepPerson, keepPost, recount, shunned } from "../posts.js";
 import { Signal } from "../signal.js";
 import { filtersOf } from "./actions.js";
@@ -63,13 +64,15 @@ async function countAfter(last) {
   return count;
 }
 
+/** @returns {Promise<string>} The id of the newest notification that was read on any device. */
+const lastRead = async () => (await get("/api/v1/markers?timeline[]=notifications")).notifications?.last_read_id || "0";
+
 /** Reads how many are unread, from the moment on at which the stream begins. */
 export async function countUnread(isAfterGap = false) {
   const [list, mentions] = [listAt(ALL, keep), listAt(MENTIONS, keep)];
   // After a long sleep, the stream does not tell what was missed.
   if (mentions.isBegun) mentions.refresh({ isAfterGap });
-  const [{ notifications: marker }] = await Promise.all([get("/api/v1/markers?timeline[]=notifications"), list.refresh({ isAfterGap })]);
-  const last = marker?.last_read_id || "0";
+  const [last] = await Promise.all([lastRead(), list.refresh({ isAfterGap })]);
   const { ids, waiting } = list.state.value;
   const newer = [...waiting, ...ids].map((id) => notifications.get(id)).filter(({ id }) => isBefore(last, id));
   // The list may have only the newest, and some of people who are muted since. The service knows, but may count what the stream tells later.
@@ -94,6 +97,8 @@ export function takeNotification(notification) {
   if (notification.type === "mention" && mentions.isBegun) mentions.add(id);
   if (isKnown) return;
   recount(notification.status?.in_reply_to_id);
+  // The buttons of an earlier request by the same account show its outcome.
+  if (notification.type === "follow_request") refreshRelation(notification.account.id);
   if (isSeen(list)) markRead(list);
   else if (isWanted(notification)) unread.set(unread.value + 1);
 }
@@ -110,4 +115,10 @@ export function markRead(list) {
   const newest = all.map(latestId).reduce((one, other) => (isBefore(one, other) ? other : one), all[0]);
   for (const id of all) seen.add(notifications.get(id));
   if (newest) post("/api/v1/markers", { notifications: { last_read_id: newest } }).catch(() => {});
+}
+
+/** The marker covers all kinds. So it moves only if the user has missed nothing but mentions. */
+export async function markMentionsRead() {
+  const read = async () => get(`/api/v1/notifications?limit=1&exclude_types[]=mention&since_id=${await lastRead()}`);
+  if ((await read().catch(() => null))?.length === 0) markRead(listAt(ALL, keep));
 }

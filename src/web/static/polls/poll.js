@@ -3,10 +3,9 @@
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, post } from "../api.js";
 import { withEmoji } from "../components/emoji.js";
-import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
 import { quantity, t } from "../lib/i18n.js";
-import { Login } from "../login.js";
+import { askToLogIn } from "../login.js";
 import { me } from "../me.js";
 import { keepPost, notice } from "../posts.js";
 
@@ -16,7 +15,7 @@ import { keepPost, notice } from "../posts.js";
  * @typedef {{ title: string, votes_count: number | null }} Option
  * @typedef {{ id: string, options: Option[], multiple: boolean, expired: boolean, expires_at: string, voted: boolean,
  *   own_votes: number[], voters_count: number, emojis: import("../lib/entities.js").Emoji[] }} PollEntity
- * @typedef {import("../signal.js").Signal} Signal
+ * @typedef {import("../composer/draft.js").Field<PollDraft>} Field
  */
 
 const OPTIONS_MAX = 10;
@@ -66,7 +65,7 @@ export function Poll({ status: { id, poll } }) {
   /** @param {SubmitEvent & { target: HTMLFormElement }} event */
   const vote = async (event) => {
     event.preventDefault();
-    if (!me.value) return openDialog(t("Log in"), () => html`<${Login} />`);
+    if (!me.value) return askToLogIn();
     event.target.closest("article")?.focus({ preventScroll: true });
     setBusy(true);
     const error = await post(`/api/v1/polls/${poll.id}/votes`, { choices: chosen }).then(() => null, (error) => error);
@@ -102,27 +101,24 @@ export function Poll({ status: { id, poll } }) {
   </form>`;
 }
 
-/** The draft text for editing the poll of a status. @param {{ poll: PollEntity | null }} status @returns {string} */
-export const pollText = ({ poll }) => (poll ? JSON.stringify({ options: poll.options.map(({ title }) => title), multiple: poll.multiple }) : "");
-
-/** @param {PollDraft | undefined} poll @returns {boolean} */
+/** @param {PollDraft | null | undefined} poll @returns {boolean} */
 export function isSendable(poll) {
   const options = poll?.options.map((option) => option.trim()).filter(Boolean);
   return !options || (options.length >= 2 && new Set(options).size === options.length);
 }
 
-/** @param {{ draft: Signal }} props */
+/** @param {{ draft: Field }} props */
 export function PollButton({ draft }) {
-  const toggle = () => draft.set(draft.value ? "" : JSON.stringify({ options: ["", ""], multiple: false, expires_in: DAY }));
+  const toggle = () => draft.set(draft.value ? null : { options: ["", ""], multiple: false, expires_in: DAY });
   return html`<button type="button" class="icon-button attach" data-action="poll" aria-label=${t("Poll")} title=${t("Poll")} aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
     ${icon("poll")}
   </button>`;
 }
 
-/** Blank options are not sent. @param {{ draft: Signal, poll: PollDraft, isEdit: boolean }} props */
+/** Blank options are not sent. @param {{ draft: Field, poll: PollDraft, isEdit: boolean }} props */
 export function PollFields({ draft, poll, isEdit }) {
   /** @param {Partial<PollDraft>} change */
-  const set = (change) => draft.set(JSON.stringify({ ...poll, ...change }));
+  const set = (change) => draft.set({ ...poll, ...change });
   /** @param {KeyboardEvent} event */
   const keepOpen = (event) => void (event.key === "Enter" && !event.isComposing && !event.ctrlKey && !event.metaKey && event.preventDefault());
   /** @param {"multiple" | "hide_totals"} name @param {string} text */

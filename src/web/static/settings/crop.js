@@ -14,6 +14,9 @@ const ZOOM_MAX = 4;
  */
 export const decode = async (file) => (file.type === "image/gif" ? null : createImageBitmap(file).catch(() => null));
 
+/** @type {(canvas: HTMLCanvasElement) => Promise<Blob>} The square that a cropper shows. */
+export const cropped = (canvas) => new Promise((done) => canvas.toBlob((file) => done(/** @type {Blob} */ (file))));
+
 /** @param {{ picture: ImageBitmap, onDone: (file: Blob) => void, onCancel: () => void }} props */
 export function Crop({ picture, onDone, onCancel }) {
   // `x` and `y` are from 0 to 1, between the square's extreme positions.
@@ -52,7 +55,7 @@ export function Crop({ picture, onDone, onCancel }) {
       ${slider("zoom", t("Zoom"), 1, ZOOM_MAX)} ${slider("x", t("Horizontal position"), 0, 1)} ${slider("y", t("Vertical position"), 0, 1)}
       <div class="choices">
         <button type="button" class="quiet-button" onClick=${onCancel}>${t("Cancel")}</button>
-        <button type="button" class="button" data-action="crop" onClick=${() => canvas.current.toBlob(onDone)}>${t("Use this avatar")}</button>
+        <button type="button" class="button" data-action="crop" onClick=${() => cropped(canvas.current).then(onDone)}>${t("Use this avatar")}</button>
       </div>
     </div>
   </div>`;

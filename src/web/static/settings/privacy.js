@@ -1,12 +1,13 @@
 // The Privacy section of Settings: the defaults for posts, what visitors see, the lock, search and follower lists.
 
-import { html, useState } from "../vendor/preact-htm.js";
-import { patch } from "../api.js";
+import { html } from "../vendor/preact-htm.js";
+import { get, patch } from "../api.js";
 import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
 import { MARKDOWN, PLAIN, defaultFormat } from "../composer/format.js";
-import { useForm } from "../dialog.js";
+import { confirm, useForm } from "../dialog.js";
 import { hasNarrowAudiences } from "../lib/audiences.js";
 import { rich, t } from "../lib/i18n.js";
+import { useAnswer } from "../lists.js";
 import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
@@ -23,13 +24,19 @@ export function PrivacySettings() {
   const account = useSignal(me);
   const canHide = useSignal(hasNarrowAudiences);
   // Only what the user has changed is sent, so a stale tab cannot undo a setting made on another device.
-  const [changes, setChanges] = useState({});
-  const { onSubmit, isBusy, error } = useForm(async () => {
+  const [changes, setChanges] = useAnswer("privacy", {});
+  const save = async () => {
     const saved = await patch("/api/v1/accounts/update_credentials", changes, undefined);
     setMe(saved);
     keepPerson(saved);
     setChanges({});
     notice.set(t("Privacy settings saved."));
+  };
+  const { onSubmit, isBusy, error } = useForm(async () => {
+    const count = changes.locked === false ? (await get("/api/v1/accounts/verify_credentials")).source.follow_requests_count : 0;
+    if (!count) return save();
+    const question = t("Unlocking accepts {count} pending request. That account can then read your followers-only posts.|Unlocking accepts {count} pending requests. Those accounts can then read your followers-only posts.", { count });
+    return confirm(question, t("Unlock and accept"), () => save().catch(({ message }) => notice.set(message)));
   });
   if (!account) return null;
   /** @param {{ target: HTMLSelectElement }} event */

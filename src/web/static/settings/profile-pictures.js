@@ -8,19 +8,28 @@ import { sendFile } from "../lib/uploads.js";
 import { me, setMe } from "../me.js";
 import { keepPerson } from "../posts.js";
 import { useSignal } from "../signal.js";
-import { Crop, decode } from "./crop.js";
+import { Crop, cropped, decode } from "./crop.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 
 /** @type {(url: string) => boolean} Whether a picture is the user's own, and not the generated one. */
 export const isUploaded = (url) => /\/(remote-)?media\//.test(url);
 
+/** @type {(name: string, file: Blob) => Promise<Account>} */
+const sendPicture = (name, file) => sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]);
+
+/** @param {HTMLFormElement} form Saves the avatar that is still in the form's cropper, if there is one. */
+export async function saveCropped(form) {
+  const canvas = form.querySelector("canvas");
+  if (canvas) await sendPicture("avatar", await cropped(canvas));
+}
+
 /** @param {{ name: "avatar" | "header", onChange?: (account: Account) => void }} props */
 function Choice({ name, onChange }) {
   const url = useSignal(me)?.[name] ?? "";
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState("");
-  const [cropped, setCropped] = useState(null);
+  const [picked, setPicked] = useState(null);
   /** @type {(request: Promise<Account>) => Promise<void>} */
   const save = async (request) => {
     setBusy(true);
@@ -37,13 +46,13 @@ function Choice({ name, onChange }) {
   };
   /** @param {Blob} file */
   const upload = (file) => {
-    setCropped(null);
-    save(sendFile("PATCH", "/api/v1/accounts/update_credentials", [name, file]));
+    setPicked(null);
+    save(sendPicture(name, file));
   };
   /** @param {File[]} files */
   const choose = async ([file]) => {
     const picture = name === "avatar" && (await decode(file));
-    if (picture) setCropped(picture);
+    if (picture) setPicked(picture);
     else upload(file);
   };
   return html`<div class="picture-choice" data-picture=${name}>
@@ -57,7 +66,7 @@ function Choice({ name, onChange }) {
         ${t("Remove")}
       </button>`
     }
-    ${cropped && html`<${Crop} picture=${cropped} onDone=${upload} onCancel=${() => setCropped(null)} />`}
+    ${picked && html`<${Crop} picture=${picked} onDone=${upload} onCancel=${() => setPicked(null)} />`}
     ${error && html`<p role="alert">${error}</p>`}
   </div>`;
 }

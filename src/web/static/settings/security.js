@@ -3,7 +3,7 @@
 import { html, useEffect } from "../vendor/preact-htm.js";
 import { post, put, remove } from "../api.js";
 import { PasswordField } from "../components/password.js";
-import { closeDialog, openDialog, useForm } from "../dialog.js";
+import { closeDialog, openDialog, openPinned, useForm } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
 import { findMe } from "../me.js";
 import { notice } from "../posts.js";
@@ -31,7 +31,7 @@ function Guarded({ action, send, hasPassword = true, children }) {
 
 /** @param {string[]} codes */
 function showRecoveryCodes(codes) {
-  openDialog(
+  openPinned(
     t("Save your recovery codes"),
     () =>
       html`<div class="form">
@@ -89,7 +89,7 @@ export default function Security({ access, onChange }) {
     openDialog(title, () => html`<${Guarded} action=${action} hasPassword=${hasPassword} send=${send} />`);
   };
   /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
-  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done(newEmail && fields.email === email?.address ? "" : t("Open the link that was sent to this address.")));
+  const saveAddress = (fields, until) => put("/api/gaggle/email", fields, until).then(() => done(newEmail && fields.email === email?.address ? "" : t("A link is being sent to this address. Open it to confirm the address.")));
   const editAddress = () =>
     openDialog(
       t("E-mail address"),
@@ -99,6 +99,16 @@ export default function Security({ access, onChange }) {
         <//>`,
     );
   const turnOff = askToRemove(t("Turn off two-factor authentication?"), t("Turn off"), "/api/gaggle/totp", t("Two-factor authentication is off."));
+  /** @type {(fields: Fields, until?: AbortSignal) => Promise<void>} */
+  const sendForCodes = async (fields, until) => {
+    showRecoveryCodes((await post("/api/gaggle/totp/recovery_codes", fields, {}, until)).recovery_codes);
+    onChange();
+  };
+  const replaceCodes = () =>
+    openDialog(t("New recovery codes"), () => html`<${Guarded} action=${t("Replace codes")} send=${sendForCodes}><p>${t("Your present recovery codes will stop working.")}</p><//>`);
+  /** @type {(address: string) => string} */
+  const unconfirmed = (address) =>
+    access.email_failed ? t("The mail server did not take {address}, so no link was sent. Check the address.", { address }) : t("{address} is not confirmed yet. Open the link that was sent to it.", { address });
   const removeAddress = askToRemove(t("Remove your e-mail address?"), t("Remove"), "/api/gaggle/email", t("E-mail address removed."));
   return html`${
       (access.can_send_email || email) &&
@@ -106,8 +116,8 @@ export default function Security({ access, onChange }) {
         <h2>${t("E-mail address")}</h2>
         <p>
           ${!email && t("Add an address to reset a forgotten password. Other users cannot see it.")}
-          ${email && (email.confirmed ? t("Password resets go to {address}.", { address: email.address }) : t("{address} is not confirmed yet. Open the link that was sent to it.", { address: email.address }))}
-          ${newEmail && ` ${t("{address} is not confirmed yet. Open the link that was sent to it.", { address: newEmail })}`}
+          ${email && (email.confirmed ? t("Password resets go to {address}.", { address: email.address }) : unconfirmed(email.address))}
+          ${newEmail && ` ${unconfirmed(newEmail)}`}
         </p>
         <p class="choices">
           ${email && html`<button class="quiet-button" onClick=${removeAddress}>${t("Remove address")}</button>`}
@@ -121,6 +131,7 @@ export default function Security({ access, onChange }) {
         <h2>${t("Two-factor authentication")}</h2>
         <p>${totp ? t("It is on. Recovery codes left: {count}.", { count: totp.recovery_codes }) : t("Require a code from an authenticator app at every login by password.")}</p>
         <p class="choices">
+          ${totp && html`<button class="quiet-button" data-action="new-codes" onClick=${replaceCodes}>${t("New recovery codes")}</button>`}
           <button class="quiet-button" data-action="totp" onClick=${totp ? turnOff : () => turnOn(onChange).catch((error) => notice.set(error.message))}>
             ${totp ? t("Turn off") : t("Set up")}
           </button>

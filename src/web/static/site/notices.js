@@ -29,6 +29,11 @@ const ROWS = {
     text: t("Followers: {followers}. Accounts that you followed: {following}.", { followers: event.followers_count, following: event.following_count }),
     to: "/settings/severed",
   }),
+  "scheduled_status.failed": () => ({ sign: "clock", title: t("A scheduled post could not be published"), text: t("Its text is kept under Scheduled posts."), to: "/scheduled" }),
+  "email.failed": ({ invitee }) =>
+    invitee
+      ? { sign: "mail", title: t("Your invite to {address} was not sent", { address: invitee }), text: t("The mail server did not take it. Check the address."), to: "/admin/invites" }
+      : { sign: "mail", title: t("The link to confirm your address was not sent"), text: t("The mail server did not take it. Check the address."), to: "/settings?email" },
   "admin.report": ({ account, report }) => ({
     sign: "flag",
     title: t("@{name} reported @{target}", { name: account.acct, target: report.target_account.acct }),

@@ -63,14 +63,15 @@ export function ReportForm({ account, status }) {
   </form>`;
 }
 
-/** @param {{ status: Status }} props */
-export function RemoveForm({ status }) {
+/** @param {{ status: Status, onDone?: () => unknown }} props */
+export function RemoveForm({ status, onDone }) {
   const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
     await put(`/api/gaggle/admin/removed/${status.id}`, { text: new FormData(form).get("reason"), send_email_notification: true });
     closeDialog();
     forgetPost(status.id);
     focusTitle();
     notice.set(t("Post removed."));
+    onDone?.();
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     <p>${t("It will be hidden from everybody. You can restore it under Administration.")}</p>

@@ -28,5 +28,5 @@ export function StrikeSummary({ of: { action, text, created_at: at, in_force: is
     <p class="hint">${children}<${Ago} at=${at} /> ${!isInForce && html`<span class="tag">${t("Lifted")}</span>`}</p>
     ${post && html`<blockquote dir="auto">${post}</blockquote>`}
     <p dir="auto" data-about="reason">${text ? t("Reason: {text}", { text: reason(text) }) : t("The moderators gave no reason.")}</p>
-    ${appeal && html`<p data-appeal=${appeal.state}><b>${STATES[appeal.state]}</b></p><blockquote dir="auto">${appeal.text}</blockquote>`}`;
+    ${appeal && html`<p data-appeal=${appeal.state}><b>${appeal.state === "pending" && !isInForce ? t("The decision was lifted, so the appeal is closed") : STATES[appeal.state]}</b></p><blockquote dir="auto">${appeal.text}</blockquote>`}`;
 }

@@ -4,6 +4,7 @@ import { html } from "../vendor/preact-htm.js";
 import { post } from "../api.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
+import { joins } from "./links.js";
 import { Partition } from "./partition.js";
 import { DUTIES, amount } from "./parts.js";
 
@@ -37,11 +38,12 @@ export function FaultButton({ action, target, disabled }) {
   return html`<button class=${isUndo ? "undo" : ""} data-fault="${action} ${String(target)}" disabled=${disabled} onClick=${send}>${label({ action, target })}</button>`;
 }
 
-/** @param {Outcome} props */
-function Measured({ fault, elections, pause_ms: pause, missed, recovery_ms: recovery }) {
+/** @param {Outcome & { cutOff?: string }} props `cutOff` is a running host that has no link to any other. */
+function Measured({ fault, elections, pause_ms: pause, missed, recovery_ms: recovery, cutOff }) {
   const sentences = [t("The slowest post waited {time}.", { time: amount(pause, "millisecond") })];
+  const waiting = cutOff ? t("{name} has no link, so it cannot catch up until one is restored.", { name: cutOff }) : t("Replicas are catching up.");
   if (!["stop", "cut", "isolate"].includes(fault.action)) {
-    sentences.push(recovery === null ? t("Replicas are catching up.") : t("Running and caught up after {time}.", { time: amount(recovery / 1_000, "second") }));
+    sentences.push(recovery === null ? waiting : t("Running and caught up after {time}.", { time: amount(recovery / 1_000, "second") }));
     if (recovery !== null && fault.action !== "kill") sentences.push(t("Fetched {count} missed entry.|Fetched {count} missed entries.", { count: missed }));
   }
   for (const [host, duty, process] of elections) sentences.push(t("{process} was elected {duty} on {host}.", { process, duty: DUTIES[duty], host }));
@@ -51,6 +53,8 @@ function Measured({ fault, elections, pause_ms: pause, missed, recovery_ms: reco
 /** @param {State & { hosts: string[] }} props */
 export function Demo({ hosts, stopped, cut, posts, last, partition }) {
   const links = hosts.flatMap((one, at) => hosts.slice(at + 1).map((other) => [one, other].sort()));
+  const running = hosts.filter((host) => !stopped.includes(host));
+  const cutOff = running.find((host) => running.length > 1 && running.every((other) => other === host || cut.some((link) => joins(link, host, other))));
   const counts = { checked: t("Posts read back"), lost: t("Lost"), doubled: t("Doubled") };
   /** @type {(host: string) => unknown} */
   const hostButton = (host) => {
@@ -70,10 +74,10 @@ export function Demo({ hosts, stopped, cut, posts, last, partition }) {
       ${hosts.length > 1 && hosts.map(isolateButton)}
       ${links.map((link) => html`<${FaultButton} action=${cut.map(String).includes(String(link)) ? "restore" : "cut"} target=${link} />`)}
     </div>
-    ${partition && html`<${Partition} ...${partition} />`}
+    ${partition && html`<${Partition} ...${partition} stopped=${stopped} />`}
     <dl class="facts">${Object.entries(counts).map(([key, name]) => html`<div><dt>${name}</dt><dd data-count=${key}>${amount(posts[key])}</dd></div>`)}</dl>
     <p class="outcome" role="status">
-      ${last ? html`<${Measured} ...${last} />` : t("Bots post on every host, and read their posts back. Stop a host, cut a link or kill a process below.")}
+      ${last ? html`<${Measured} ...${last} cutOff=${cutOff} />` : t("Bots post on every host, and read their posts back. Stop a host, cut a link or kill a process below.")}
     </p>
   </section>`;
 }

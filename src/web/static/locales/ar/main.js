@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "لم يعد هذا المنشور مجدولًا. ربما نُشر.",
+  "Its time has passed. Choose another.": "لقد فات موعده. اختر موعدًا آخر.",
   "{count} boost|{count} boosts": { zero: "{count} مشاركة", one: "مشاركة واحدة", two: "مشاركتان", few: "{count} مشاركات", many: "{count} مشاركة", other: "{count} مشاركة" },
   "{count} like|{count} likes": { zero: "{count} إعجاب", one: "إعجاب واحد", two: "إعجابان", few: "{count} إعجابات", many: "{count} إعجابًا", other: "{count} إعجاب" },
   "{count} new account|{count} new accounts": { zero: "{count} حساب جديد", one: "حساب جديد", two: "حسابان جديدان", few: "{count} حسابات جديدة", many: "{count} حسابًا جديدًا", other: "{count} حساب جديد" },
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "ليست لحسابك كلمة مرور. عيّن واحدة لتتمكن من الدخول مجددًا باسم @{name}.",
   "Your account is not locked, so anyone can follow you.": "حسابك غير مقفل، فيمكن لأي شخص متابعتك.",
   "Your changes are saved and will be sent automatically.": "تغييراتك محفوظة وستُرسل تلقائيًا.",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "ربما لم يُحفظ تعديلك. عدّل المنشور مجددًا لاستعادة المسودة.",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "صفحتك الرئيسية فارغة. تابع أشخاصًا أو تصفح {link}.",
   "Your post could not be sent:": "تعذر إرسال منشورك:",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "تعذر إرسال منشورك. يمكنك تعديله وإعادة المحاولة أعلى الصفحة.",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "التنسيق باستخدام Markdown",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **عريض**، *مائل*، `شيفرة`، [نص](عنوان).",
   "Preview": "معاينة",
+  "Write the question of your poll.": "اكتب سؤال استطلاعك.",
+  "A poll needs at least two options.": "يحتاج الاستطلاع إلى خيارين على الأقل.",
+  "Mention who is to get this message, such as @name.": "أشر إلى من ستصله هذه الرسالة، مثل ⁦@name⁩.",
+  "The post that you edited is no longer available.": "المنشور الذي عدّلته لم يعد متاحًا.",
+  "You can still send your text without it.": "ما زال بإمكانك إرسال نصك من دونه.",
+  "Members may see more here.": "قد يرى الأعضاء المزيد هنا.",
+  "Your edit could not be saved:": "تعذّر حفظ تعديلك:",
+  "Saved under Messages. It names nobody else, so only you can see it.": "حُفظت في الرسائل. لا تشير إلى أحد غيرك، لذا لا يراها سواك.",
 };

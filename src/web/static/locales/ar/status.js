@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "اكتمل الدمج: لدى الجانبين كل المنشورات.",
   "Post {number} via {name}": "المنشور {number} عبر {name}",
   "Posts on {name}: {number}": "المنشورات على {name}: {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "ليس لدى {name} أي اتصال، لذا لا يمكنه اللحاق بالبقية حتى يُستعاد أحد اتصالاته.",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} متوقف، لذا لا يقبل جانبه أي منشورات. وهو يحتفظ بما لديه منها.",
 };

@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "Dieser Beitrag ist nicht mehr geplant. Vielleicht wurde er veröffentlicht.",
+  "Its time has passed. Choose another.": "Der Zeitpunkt ist vorbei. Wähle einen anderen.",
   "{count} boost|{count} boosts": { one: "{count} Boost", other: "{count} Boosts" },
   "{count} like|{count} likes": { one: "{count} Like", other: "{count} Likes" },
   "{count} new account|{count} new accounts": { one: "{count} neues Konto", other: "{count} neue Konten" },
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "Dein Konto hat noch kein Passwort. Lege eines fest, damit du dich wieder als @{name} anmelden kannst.",
   "Your account is not locked, so anyone can follow you.": "Dein Konto ist nicht geschützt, also können dir alle folgen.",
   "Your changes are saved and will be sent automatically.": "Deine Änderungen sind gespeichert und werden automatisch gesendet.",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "Deine Änderung wurde vielleicht nicht gespeichert. Bearbeite den Beitrag erneut, um den Entwurf zurückzuholen.",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "Deine Startseite ist leer. Folge anderen, um sie zu füllen, oder stöbere in der {link}.",
   "Your post could not be sent:": "Dein Beitrag konnte nicht gesendet werden:",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "Dein Beitrag konnte nicht gesendet werden. Oben auf der Seite kannst du ihn ändern und erneut senden.",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "Mit Markdown formatieren",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **fett**, *kursiv*, `Code`, [Text](Adresse).",
   "Preview": "Vorschau",
+  "Write the question of your poll.": "Schreibe die Frage deiner Umfrage.",
+  "A poll needs at least two options.": "Eine Umfrage braucht mindestens zwei Optionen.",
+  "Mention who is to get this message, such as @name.": "Erwähne, wer diese Nachricht bekommen soll, etwa @name.",
+  "The post that you edited is no longer available.": "Der Beitrag, den du bearbeitet hast, ist nicht mehr verfügbar.",
+  "You can still send your text without it.": "Du kannst deinen Text auch ohne ihn senden.",
+  "Members may see more here.": "Mitglieder sehen hier möglicherweise mehr.",
+  "Your edit could not be saved:": "Deine Änderung konnte nicht gespeichert werden:",
+  "Saved under Messages. It names nobody else, so only you can see it.": "Unter „Nachrichten“ gespeichert. Sie erwähnt sonst niemanden, daher siehst nur du sie.",
 };

@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "Zusammengeführt: Beide Seiten haben jeden Beitrag.",
   "Post {number} via {name}": "Beitrag {number} über {name}",
   "Posts on {name}: {number}": "Beiträge auf {name}: {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name} hat keine Verbindung und kann erst aufholen, wenn eine wiederhergestellt ist.",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} ist gestoppt, daher nimmt seine Seite keine Beiträge an. Vorhandene bleiben erhalten.",
 };

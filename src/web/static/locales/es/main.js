@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "Ya no está programada. Puede que se haya publicado.",
+  "Its time has passed. Choose another.": "Su hora ya ha pasado. Elige otra.",
   "{count} boost|{count} boosts": { one: "{count} impulso", other: "{count} impulsos" },
   "{count} like|{count} likes": "{count} me gusta",
   "{count} new account|{count} new accounts": { one: "{count} cuenta nueva", other: "{count} cuentas nuevas" },
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "Tu cuenta aún no tiene contraseña. Crea una para volver a entrar como @{name}.",
   "Your account is not locked, so anyone can follow you.": "Tu cuenta no está protegida, así que cualquiera puede seguirte.",
   "Your changes are saved and will be sent automatically.": "Tus cambios están guardados y se enviarán automáticamente.",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "Puede que no se haya guardado el cambio. Edita de nuevo para recuperar tu borrador.",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "Tu inicio está vacío. Sigue a alguien para llenarlo o explora la {link}.",
   "Your post could not be sent:": "No se pudo enviar tu publicación:",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "No se pudo enviar tu publicación. Puedes editarla y reintentarlo arriba.",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "Dar formato con Markdown",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **negrita**, *cursiva*, `código`, [texto](dirección).",
   "Preview": "Vista previa",
+  "Write the question of your poll.": "Escribe la pregunta de tu encuesta.",
+  "A poll needs at least two options.": "Una encuesta necesita al menos dos opciones.",
+  "Mention who is to get this message, such as @name.": "Menciona a quien deba recibir este mensaje, por ejemplo @nombre.",
+  "The post that you edited is no longer available.": "La publicación que editaste ya no está disponible.",
+  "You can still send your text without it.": "Aún puedes enviar tu texto sin ella.",
+  "Members may see more here.": "Puede que los miembros vean más aquí.",
+  "Your edit could not be saved:": "No se pudo guardar tu edición:",
+  "Saved under Messages. It names nobody else, so only you can see it.": "Guardado en Mensajes. No menciona a nadie más, así que solo tú puedes verlo.",
 };

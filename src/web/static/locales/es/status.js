@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "Fusionados: ambos lados tienen todas las publicaciones.",
   "Post {number} via {name}": "Publicación {number} vía {name}",
   "Posts on {name}: {number}": "Publicaciones en {name}: {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name} no tiene ningún enlace, así que no puede ponerse al día hasta que se restablezca uno.",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} está detenido, así que su lado no acepta publicaciones. Conserva las que tiene.",
 };

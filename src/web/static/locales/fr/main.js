@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "Cette publication n’est plus programmée. Elle est peut-être parue.",
+  "Its time has passed. Choose another.": "Son heure est passée. Choisissez-en une autre.",
   "{count} boost|{count} boosts": { one: "{count} partage", other: "{count} partages" },
   "{count} like|{count} likes": "{count} j’aime",
   "{count} new account|{count} new accounts": { one: "{count} nouveau compte", other: "{count} nouveaux comptes" },
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "Votre compte n’a pas de mot de passe. Définissez-en un pour vous reconnecter en tant que @{name}.",
   "Your account is not locked, so anyone can follow you.": "Votre compte n’est pas verrouillé : tout le monde peut vous suivre.",
   "Your changes are saved and will be sent automatically.": "Vos modifications sont enregistrées et partiront automatiquement.",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "La modification n’a peut-être pas été enregistrée. Modifiez à nouveau pour retrouver le brouillon.",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "Votre accueil est vide. Suivez des personnes ou parcourez le {link}.",
   "Your post could not be sent:": "Votre publication n’a pas pu être envoyée :",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "Votre publication n’a pas pu être envoyée. Modifiez-la et réessayez en haut de la page.",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "Mettre en forme avec Markdown",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown : **gras**, *italique*, `code`, [texte](adresse).",
   "Preview": "Aperçu",
+  "Write the question of your poll.": "Écrivez la question de votre sondage.",
+  "A poll needs at least two options.": "Un sondage doit avoir au moins deux choix.",
+  "Mention who is to get this message, such as @name.": "Mentionnez qui doit recevoir ce message, par exemple @nom.",
+  "The post that you edited is no longer available.": "La publication que vous avez modifiée n’est plus disponible.",
+  "You can still send your text without it.": "Vous pouvez tout de même envoyer votre texte sans elle.",
+  "Members may see more here.": "Les membres voient peut-être plus de contenu ici.",
+  "Your edit could not be saved:": "Votre modification n’a pas pu être enregistrée :",
+  "Saved under Messages. It names nobody else, so only you can see it.": "Enregistré dans Messages. Personne d’autre n’y est mentionné : il n’est visible que par vous.",
 };

@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "Fusion terminée : chaque côté a toutes les publications.",
   "Post {number} via {name}": "Publication {number} via {name}",
   "Posts on {name}: {number}": "Publications sur {name} : {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name} n’a aucune liaison et ne peut pas rattraper son retard tant qu’aucune n’est rétablie.",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} est arrêté, son côté n’accepte donc aucune publication. Il conserve celles qu’il a.",
 };

@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "この予約はもうありません。公開済みの可能性があります。",
+  "Its time has passed. Choose another.": "予約時刻を過ぎています。別の時刻を選んでください。",
   "{count} boost|{count} boosts": "ブースト{count}件",
   "{count} like|{count} likes": "いいね{count}件",
   "{count} new account|{count} new accounts": "新しいアカウント{count}件",
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "パスワードが未設定です。@{name} として再ログインできるよう設定してください。",
   "Your account is not locked, so anyone can follow you.": "承認制ではないため、誰でもフォローできます。",
   "Your changes are saved and will be sent automatically.": "変更は保存されており、自動的に送信されます。",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "編集が保存されていない可能性があります。もう一度編集すると下書きを復元できます。",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "ホームは空です。誰かをフォローするか、{link}を見てみましょう。",
   "Your post could not be sent:": "投稿を送信できませんでした：",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "投稿を送信できませんでした。ページ上部で編集して再送できます。",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "Markdown で書式を付ける",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **太字**、*斜体*、`コード`、[文字](URL)。",
   "Preview": "プレビュー",
+  "Write the question of your poll.": "アンケートの質問を入力してください。",
+  "A poll needs at least two options.": "アンケートには選択肢が2つ以上必要です。",
+  "Mention who is to get this message, such as @name.": "@name のように、メッセージの宛先をメンションしてください。",
+  "The post that you edited is no longer available.": "編集していた投稿は利用できなくなりました。",
+  "You can still send your text without it.": "その投稿なしで、本文をそのまま送信できます。",
+  "Members may see more here.": "メンバーにはさらに表示される場合があります。",
+  "Your edit could not be saved:": "編集を保存できませんでした：",
+  "Saved under Messages. It names nobody else, so only you can see it.": "「メッセージ」に保存しました。ほかの人へのメンションがないため、あなたにだけ表示されます。",
 };

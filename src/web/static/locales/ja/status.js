@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "統合完了: 両側にすべての投稿があります。",
   "Post {number} via {name}": "{name} 経由の投稿 {number}",
   "Posts on {name}: {number}": "{name} の投稿数: {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name}には接続がないため、いずれかが復旧するまで追いつけません。",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name}は停止中のため、その側では投稿を受け付けません。既存の投稿は保持されます。",
 };

@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "Esta publicação não está mais agendada. Talvez já tenha sido publicada.",
+  "Its time has passed. Choose another.": "O horário já passou. Escolha outro.",
   "{count} boost|{count} boosts": { one: "{count} impulso", other: "{count} impulsos" },
   "{count} like|{count} likes": { one: "{count} curtida", other: "{count} curtidas" },
   "{count} new account|{count} new accounts": { one: "{count} nova conta", other: "{count} novas contas" },
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "Sua conta ainda não tem senha. Defina uma para poder entrar de novo como @{name}.",
   "Your account is not locked, so anyone can follow you.": "Sua conta não está trancada, então qualquer pessoa pode seguir você.",
   "Your changes are saved and will be sent automatically.": "Suas alterações estão salvas e serão enviadas automaticamente.",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "Sua edição pode não ter sido salva. Edite a publicação de novo para recuperar o rascunho.",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "Sua linha do tempo está vazia. Siga pessoas para preenchê-la ou explore a {link}.",
   "Your post could not be sent:": "Não foi possível enviar sua publicação:",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "Não foi possível enviar sua publicação. Você pode editá-la e tentar de novo no topo da página.",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "Formatar com Markdown",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown: **negrito**, *itálico*, `código`, [texto](endereço).",
   "Preview": "Prévia",
+  "Write the question of your poll.": "Escreva a pergunta da sua enquete.",
+  "A poll needs at least two options.": "Uma enquete precisa de pelo menos duas opções.",
+  "Mention who is to get this message, such as @name.": "Mencione quem deve receber esta mensagem, como @nome.",
+  "The post that you edited is no longer available.": "A publicação que você editou não está mais disponível.",
+  "You can still send your text without it.": "Você ainda pode enviar seu texto sem ela.",
+  "Members may see more here.": "Talvez os membros vejam mais aqui.",
+  "Your edit could not be saved:": "Não foi possível salvar sua edição:",
+  "Saved under Messages. It names nobody else, so only you can see it.": "Salva em Mensagens. Ela não menciona mais ninguém, então só você pode vê-la.",
 };

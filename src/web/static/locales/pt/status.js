@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "Unidos: os dois lados têm todas as publicações.",
   "Post {number} via {name}": "Publicação {number} via {name}",
   "Posts on {name}: {number}": "Publicações em {name}: {number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name} não tem conexão, por isso só poderá se atualizar quando uma for restaurada.",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} está parado, por isso o lado dele não aceita publicações. Ele mantém as que já tem.",
 };

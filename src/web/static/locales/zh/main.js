@@ -2,6 +2,8 @@
 
 /** @type {import("../../lib/i18n.js").Catalogue} */
 export default {
+  "This post is no longer scheduled. It may have been published.": "这条帖子已不在定时队列中，可能已经发布。",
+  "Its time has passed. Choose another.": "预定时间已过，请另选时间。",
   "{count} boost|{count} boosts": "{count} 次转发",
   "{count} like|{count} likes": "{count} 次喜欢",
   "{count} new account|{count} new accounts": "{count} 个新账号",
@@ -289,7 +291,6 @@ export default {
   "Your account has no password yet. Set one so that you can log back in as @{name}.": "你的账号还没有密码。请设置密码，以便再次登录 @{name}。",
   "Your account is not locked, so anyone can follow you.": "你的账号未开启保护，任何人都可以关注你。",
   "Your changes are saved and will be sent automatically.": "你的更改已保存，将自动发送。",
-  "Your edit may not have been saved. Edit the post again to recover your draft.": "你的修改可能未保存。再次编辑该帖子即可恢复草稿。",
   "Your home timeline is empty. Follow people to fill it, or browse the {link}.": "你的主页时间线还是空的。去关注一些人，或逛逛{link}吧。",
   "Your post could not be sent:": "帖子发送失败：",
   "Your post could not be sent. You can edit and retry it at the top of the page.": "帖子发送失败。你可以在页面顶部编辑并重试。",
@@ -323,4 +324,12 @@ export default {
   "Format with Markdown": "使用 Markdown 排版",
   "Markdown: **bold**, *italic*, `code`, [text](address).": "Markdown：**粗体**、*斜体*、`代码`、[文字](网址)。",
   "Preview": "预览",
+  "Write the question of your poll.": "请填写投票的问题。",
+  "A poll needs at least two options.": "投票至少需要两个选项。",
+  "Mention who is to get this message, such as @name.": "请提及这条私信的收件人，例如 @name。",
+  "The post that you edited is no longer available.": "你编辑的帖子已不可用。",
+  "You can still send your text without it.": "你仍可以单独发送你的文字。",
+  "Members may see more here.": "成员在这里或许能看到更多内容。",
+  "Your edit could not be saved:": "无法保存你的编辑：",
+  "Saved under Messages. It names nobody else, so only you can see it.": "已保存到“私信”。它没有提及其他人，因此只有你能看到。",
 };

@@ -117,4 +117,6 @@ export default {
   "Merged: both sides have every post.": "已合并：两侧都有全部帖子。",
   "Post {number} via {name}": "帖子 {number}，经由 {name}",
   "Posts on {name}: {number}": "{name} 上的帖子：{number}",
+  "{name} has no link, so it cannot catch up until one is restored.": "{name} 没有可用的连接，恢复连接后才能追上进度。",
+  "{name} is stopped, so its side accepts no posts. It keeps those that it has.": "{name} 已停止，因此它这一侧不接受帖子。已有的帖子会保留。",
 };
