@@ -22,6 +22,7 @@ mod drafts;
 mod driver;
 mod everyday;
 mod failover;
+mod faithful;
 mod federation;
 mod first_day;
 mod formats;

@@ -17,8 +17,9 @@ use gaggle_testkit::processes::single::Single;
 use gaggle_testkit::processes::{PATIENCE, skip};
 
 /// Requires a login, defers the first message for `late@`, and prints its port and then each message as a line of JSON.
+/// With a scheme, a certificate and a key as arguments, it requires TLS.
 const SERVER: &str = "
-import asyncio, email, email.policy, json, sys
+import asyncio, email, email.policy, json, ssl, sys
 from aiosmtpd.smtp import SMTP, AuthResult
 class Handler:
     has_deferred = False
@@ -34,8 +35,13 @@ def check(server, session, envelope, mechanism, data):
     return AuthResult(success=(data.login, data.password) == (b'club', b'sesame'), handled=False)
 async def main():
     loop, handler = asyncio.get_running_loop(), Handler()
-    smtp = lambda: SMTP(handler, hostname='localhost', authenticator=check, auth_required=True, auth_require_tls=False)
-    server = await loop.create_server(smtp, '127.0.0.1', 0)
+    contexts = {}
+    if len(sys.argv) > 1:
+        contexts[sys.argv[1]] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        contexts[sys.argv[1]].load_cert_chain(*sys.argv[2:])
+    options = {'tls_context': contexts.get('smtp'), 'require_starttls': 'smtp' in contexts, 'auth_require_tls': False}
+    smtp = lambda: SMTP(handler, hostname='localhost', authenticator=check, auth_required=True, **options)
+    server = await loop.create_server(smtp, '127.0.0.1', 0, ssl=contexts.get('smtps'))
     print(server.sockets[0].getsockname()[1], flush=True)
     await loop.run_in_executor(None, sys.stdin.read)
 asyncio.run(main())
@@ -50,8 +56,12 @@ pub(super) struct Smtp {
 impl Smtp {
     /// The server and its port; `None` if it is not installed.
     pub(super) async fn start() -> Option<(Self, String)> {
+        Self::start_with(&[]).await
+    }
+
+    async fn start_with(arguments: &[&str]) -> Option<(Self, String)> {
         let mut command = Command::new("/usr/bin/python3");
-        command.args(["-c", SERVER]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.args(["-c", SERVER]).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = command.kill_on_drop(true).spawn().ok()?;
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let port = lines.next_line().await.ok()??;
@@ -277,4 +287,36 @@ async fn a_suspension_and_the_decision_on_its_appeal_arrive_by_e_mail() {
     eve.post(&format!("/api/gaggle/strikes/{strike}/appeal"), json!({"text": "A mistake"})).ok();
     ann.post(&format!("/api/gaggle/admin/appeals/{strike}/reject"), json!({})).ok();
     assert!(smtp.next("eve@example.org").await.contains("rejected"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs aiosmtpd"]
+async fn e_mail_goes_over_starttls_and_smtps_only_to_a_trusted_server() {
+    let folder = tempfile::tempdir().unwrap();
+    let [certificate, key] = ["certificate", "key"].map(|name| folder.path().join(name).display().to_string());
+    let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+    std::fs::write(&certificate, pem("CERTIFICATE", made.cert.der())).unwrap();
+    std::fs::write(&key, pem("PRIVATE KEY", &made.signing_key.serialize_der())).unwrap();
+
+    for scheme in ["smtp", "smtps"] {
+        let Some((mut smtp, port)) = Smtp::start_with(&[scheme, &certificate, &key]).await else {
+            return skip("python3-aiosmtpd is not installed");
+        };
+        // Only `localhost` in small letters is spoken to without TLS.
+        let server = format!("smtp = '{scheme}://LOCALHOST:{port}'\nusername = 'club'\npassword_file = 'smtp'");
+        let mut single = start(&format!("[email]\nfrom = 'club@example.org'\n{server}\n")).await;
+        std::fs::write(single.path("smtp"), "sesame\n").unwrap();
+        let mut ann = admin(&single).await;
+        let mut test = || ann.post("/api/gaggle/admin/config/test_email", json!({"to": "ann@example.org"}));
+        test().is(422, "certificate");
+
+        single.stop();
+        single.start_with(&[format!("SSL_CERT_FILE={certificate}")]).await;
+        test().ok();
+        assert!(smtp.next("ann@example.org").await.contains("This is a test"));
+    }
+}
+
+fn pem(label: &str, der: &[u8]) -> String {
+    format!("-----BEGIN {label}-----\n{}-----END {label}-----\n", data_encoding::BASE64_MIME.encode(der))
 }

@@ -3,6 +3,10 @@
 mod alerts;
 mod full_disk;
 mod mail;
+mod outcomes;
+mod sanctions;
+mod team;
+mod unsent;
 
 use serde_json::json;
 

@@ -100,6 +100,11 @@ fn check_partition(page: &Page, gateway: &str) {
     page.wait_until("document.querySelectorAll('.ways .cross').length === 2 && !document.querySelector('.forwards')");
     page.check_accessibility("partition");
     check_views(page, gateway, "lenss1");
+    page.wait_until("!document.body.innerText.includes('no master is running')");
+    press(page, "stop lenss1");
+    shows(page, ".partition", "^lenss1 is stopped");
+    press(page, "start lenss1");
+    shows(page, "[data-outcome]", "lenss1 has no link");
     press(page, "reconnect lenss1");
     shows(page, ".partition", "^Merged.*Posts on lenss1: (.+)Posts on lenss4: \\1$");
 }

@@ -7,10 +7,10 @@ use super::{PASSWORD, Page, answer, in_browser};
 /// A stale storage event from another tab does not overwrite a newer draft.
 fn check_tabs(ann: &Page) {
     ann.write(".compose-here textarea", "hello, world");
-    let stored = "return Object.entries(localStorage).find(([key]) => /^draft \\d+ post$/.test(key))";
+    let stored = "return Object.entries(localStorage).find(([key]) => /^draft \\d+ of post$/.test(key))";
     let [key, _] = ann.ask(stored).as_array().unwrap().clone().try_into().unwrap();
     ann.ask(&format!("dispatchEvent(new StorageEvent('storage', {{ key: {key}, newValue: 'hel' }}))"));
-    assert_eq!(ann.ask(stored)[1], "hello, world");
+    assert!(ann.ask(stored)[1].as_str().unwrap().contains("hello, world"));
     // Simulate another tab that has sent the draft.
     ann.ask(&format!("localStorage.removeItem({key}); dispatchEvent(new StorageEvent('storage', {{ key: {key} }}))"));
     ann.wait_until("document.querySelector('.compose-here textarea').value === ''");

@@ -129,6 +129,7 @@ async fn the_keys_paths_and_lists_of_mastodon_work() {
     ann.click("[data-action=select-all]");
     ann.click("[aria-label='Select @eve']:checked");
     ann.click("[data-action=bulk-approve]");
+    ann.click("[data-action=confirm]");
     ann.wait_until("document.querySelectorAll('.admin-selectable > li').length === 1");
     assert_eq!(
         ["bob", "cat", "eve"].map(|name| Browser::at(&gateway).log_in(name, PASSWORD, "").status),

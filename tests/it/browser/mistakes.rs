@@ -47,13 +47,12 @@ fn check_cancelled(ann: &Page, button: &str, method: &str, cancel: impl FnOnce()
 async fn closing_a_dialog_cancels_its_pending_request() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
-        let post = answer(&ann, "", "hello");
         ann.open(&format!("{gateway}/settings"));
         ann.click("[data-action=delete-account]");
         check_cancelled(&ann, "[data-action=confirm]", "DELETE", || ann.click("dialog .quiet-button"));
-        open_menu(&ann, gateway, &post);
-        ann.click("[data-action=edit]");
-        check_cancelled(&ann, "dialog [data-action=send]", "PUT", || ann.click("dialog [aria-label=Close]"));
+        ann.open(&format!("{gateway}/@ann"));
+        ann.click("[data-action=edit-profile]");
+        check_cancelled(&ann, "dialog [data-action=save]", "PATCH", || ann.click("dialog [aria-label=Close]"));
     })
     .await;
 }
@@ -245,15 +244,15 @@ async fn typing_outside_a_text_field_likes_and_boosts_nothing() {
 async fn an_open_dialog_says_what_went_wrong() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", "");
-        let post = answer(&ann, "", "hello");
-        open_menu(&ann, gateway, &post);
-        ann.click("[data-action=edit]");
-        ann.wait_for("dialog textarea");
-        ann.ask(&format!("return fetch('/api/v1/statuses/{post}', {{ method: 'DELETE' }}).then(() => true)"));
-        ann.click("dialog [data-action=send]");
-        ann.wait_until("document.querySelector('dialog .notice')?.innerText.includes('not found')");
+        ann.click("[data-action=write]");
+        ann.give_files("dialog [type=file]", &[("a.jpg", &b"a"[..]); 5]);
+        ann.wait_until("document.querySelector('dialog .notice')?.innerText.includes('up to 4 pictures')");
         let takes_taps = "return getComputedStyle(document.querySelector('dialog .notice')).pointerEvents !== 'none'";
         assert_eq!(ann.ask(takes_taps), false, "the notice may cover the dialog's buttons");
+        ann.click("dialog [aria-label=Close]");
+        ann.open(&format!("{gateway}/@ann"));
+        ann.click("[data-action=edit-profile]");
+        ann.wait_for("dialog textarea");
         ann.ask(
             "window.checks = 0;
             window.fetch = async (path) => {
@@ -262,7 +261,7 @@ async fn an_open_dialog_says_what_went_wrong() {
                 return new Promise(() => {});
             }",
         );
-        ann.click("dialog [data-action=send]");
+        ann.click("dialog [data-action=save]");
         ann.wait_until("document.querySelector('dialog .connection')?.innerText.includes('Reconnecting')");
         ann.click("dialog [aria-label=Close]");
         ann.wait_until("document.querySelector('#app > .connection')?.innerText.includes('Reconnecting')");

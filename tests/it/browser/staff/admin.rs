@@ -19,8 +19,21 @@ impl Page {
         self.click(&format!("[role=menuitem][data-action={icon}]"));
     }
 
+    /// A page of Administration is reached through the first of its group, unless the open page links to it.
     pub(crate) fn follow_link(&self, path: &str) {
         let link = format!("document.querySelector('a[href=\"{path}\"]')");
+        let group = match path {
+            "/admin/waves" | "/admin/trends" | "/admin/removed" => Some("/admin/reports"),
+            "/admin/invites" => Some("/admin/accounts"),
+            "/admin/config" | "/admin/federation" | "/admin/announcements" => Some("/admin/site"),
+            _ => None,
+        };
+        if let Some(first) = group {
+            self.wait_until(&format!("{link} || document.querySelector('.admin-groups')"));
+            if self.ask(&format!("return !{link}")) == true {
+                self.follow_link(first);
+            }
+        }
         self.wait_until(&link);
         self.ask(&format!("{link}.click()"));
     }
@@ -98,6 +111,7 @@ fn moderate(ann: &Page) {
     }
     ann.check_accessibility("admin-reports");
     ann.click("[data-action=remove]");
+    ann.click("[data-action=confirm]");
     ann.wait_for("[data-action=restore]");
     ann.click("main [data-action=warn]");
     ann.write("dialog [name=reason]", "No advertising");
@@ -149,7 +163,7 @@ async fn the_first_user_sets_the_site_up_and_handles_a_report() {
         announce(&ann, &bob);
         report(&bob, gateway);
         moderate(&ann);
-        bob.open(&format!("{gateway}/admin"));
+        bob.open(&format!("{gateway}/admin/reports"));
         bob.wait_for_text("There are no open reports");
         assert_eq!(bob.ask("return document.querySelector('a[href=\"/admin/site\"]')"), json!(null));
     });

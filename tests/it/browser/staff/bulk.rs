@@ -23,6 +23,7 @@ fn reject_sign_ups(ann: &Page, gateway: &str) {
     ann.click("[aria-label='Select @fay']");
     ann.check_accessibility("bulk-selection");
     ann.click("[data-action=bulk-reject]");
+    ann.click("[data-action=confirm]");
     ann.wait_until("document.querySelectorAll('[data-account]').length === 1");
     ann.click("[data-action=undo-bulk]");
     ann.wait_until("document.querySelectorAll('[data-account]').length === 3");
@@ -45,6 +46,7 @@ fn inspect_server(ann: &Page, domain: &str) {
     ann.click("[data-action=select-all]");
     ann.write("[name=bulk-reason]", "ads");
     ann.click("[data-action=bulk-silence]");
+    ann.click("[data-action=confirm]");
     ann.wait_until("document.querySelector('[data-account] .tag')");
     ann.check_accessibility("bulk-filters");
     ann.choose("[data-account^=bob]", "list");
