@@ -74,6 +74,8 @@ pub(crate) fn replica_of(first: &Host) -> Host {
 pub(crate) fn merge(one: &mut Host, other: &mut Host) {
     one.pull(other);
     other.pull(one);
+    // What a host receives can make it write an entry of its own, such as a notice.
+    one.pull(other);
     assert_eq!(one.store_state().digest, other.store_state().digest);
     assert_eq!(one.rows.table(Table::Topics), other.rows.table(Table::Topics));
 }
