@@ -188,12 +188,16 @@ fn administer(ann: &Page, bob: &App, folder: &Path) {
     ann.click("[data-action=save-block]");
     let file = folder.join("domains.csv");
     for (list, domain) in [("blocks", "junk.example"), ("allows", "friends.example")] {
-        std::fs::write(&file, format!("#domain\n{domain}\n")).unwrap();
+        std::fs::write(&file, format!("#domain,#public_comment\n{domain},ads\nb*d.example,\n")).unwrap();
         ann.wait_until("!document.querySelector('dialog')");
         ann.write(&format!("[data-about={list}] [type=file]"), file.to_str().unwrap());
         ann.click(&format!("[data-about={list}] [data-action=import-domains]"));
         ann.wait_for_text(domain);
+        ann.wait_until(&format!(
+            "document.querySelector('[data-about={list}] [data-about=skipped]')?.innerText.includes('b*d.example: ')"
+        ));
     }
+    ann.wait_for_text("Public comment: ads");
     ann.wait_for_text("spam.example");
     ann.ask("scrollTo(0, 0)");
     ann.check_accessibility("federation-admin");

@@ -11,6 +11,7 @@ use super::{PROCESSES, check_new_setting_is_rejected};
 use crate::data::released::{columns, read};
 use crate::faults::cloning;
 use gaggle_base::capability;
+use gaggle_testkit::http::posts::{eventually, path, users};
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;
 use gaggle_testkit::processes::{App, Cluster, HOSTS, PATIENCE, Status, Ups};
@@ -182,4 +183,23 @@ async fn a_new_gateway_selects_from_the_primaries_of_the_release() {
         assert_eq!(ann.get("/api/v2/notifications/unread_count")["count"], 2);
     });
     stop_nodes(nodes);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the program of the release: run tests/release/mixed"]
+async fn the_release_reads_a_list_with_the_notice_of_a_failure() {
+    let cluster = Cluster::start(Ups::One).await;
+    let [ann] = block_in_place(|| users(&cluster.gateways()[0], ["ann"]));
+    block_in_place(|| {
+        let parent = ann.post("soon gone");
+        let due = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(8);
+        let reply = json!({"status": "late", "in_reply_to_id": parent["id"], "scheduled_at": due.to_string()});
+        ann.call("POST", "/api/v1/statuses", "", &reply);
+        ann.call("DELETE", &path(&parent, ""), "", &Value::Null);
+        eventually("the notice", || ann.get("/api/v1/notifications").get(0).cloned());
+    });
+    let back = cluster.invite_back("ann").await;
+    old_run(&cluster, &format!("login ann --code {}", back["code"].as_str().unwrap())).await.json();
+    let listed = old_run(&cluster, "notifications --all --as ann").await;
+    assert!(listed.out.contains("A scheduled post was not published"), "{listed:?}");
 }
