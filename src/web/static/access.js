@@ -4,7 +4,7 @@ import { html, useEffect, useState } from "./vendor/preact-htm.js";
 import { get, getAll, remove } from "./api.js";
 import { closeDialog, confirm, openDialog, useForm } from "./dialog.js";
 import { icon } from "./icons.js";
-import { SingleKeys } from "./keys.js";
+import { isOn as hasSingleKeys } from "./keys.js";
 import { federates } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
@@ -15,7 +15,9 @@ import { Appearance } from "./settings/appearance.js";
 import { ReadingSettings } from "./settings/reading.js";
 import { PrivacySettings } from "./settings/privacy.js";
 import { ProfilePictures } from "./settings/profile-pictures.js";
-import { Current, PasswordForm, Whose, isMachine, leave, readAccess } from "./settings/session.js";
+import { Current, PasswordForm, Whose } from "./settings/password.js";
+import { isMachine, leave, readAccess } from "./settings/session.js";
+import { SingleKeys } from "./settings/shortcuts.js";
 import { useSignal } from "./signal.js";
 import { fullTime, shortTime } from "./time.js";
 import { Top } from "./top.js";
@@ -197,7 +199,7 @@ export function Settings() {
       <${ReadingSettings} />
       <section class="settings">
         <h2>${t("Keyboard shortcuts")}</h2>
-        <${SingleKeys} />
+        <${SingleKeys} isOn=${hasSingleKeys} />
         <p>${t("Turn this off if you use speech input or trigger shortcuts by accident. This setting applies to this browser only.")}</p>
       </section>
       <${Hashtags} />

@@ -3,7 +3,7 @@
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from "./vendor/preact-htm.js";
 import { Options, useCompletion } from "./completion.js";
 import { AudienceHint, MembersSwitch, VisibilitySelect, defaultVisibility, isWider, replyMentions, replyVisibility } from "./components/visibility.js";
-import { AttachButton, DraftAttachments, fileHandlers } from "./composer/attach.js";
+import { AttachButton, fileHandlers } from "./composer/attach.js";
 import { draftOf, hasContent, warningOf } from "./composer/draft.js";
 import { FormatSwitch, MARKDOWN, MarkdownHint, defaultFormat, withoutCode } from "./composer/format.js";
 import { LanguageSelect, defaultLanguage } from "./composer/language.js";
@@ -17,7 +17,7 @@ import { onDemand } from "./lib/on-demand.js";
 import { me } from "./me.js";
 import { send } from "./outbox.js";
 import { Avatar } from "./people.js";
-import { PollButton, PollFields, isSendable } from "./polls/poll.js";
+import { PollButton, isSendable } from "./polls/poll.js";
 import { signalOf } from "./posts.js";
 import { useSignal } from "./signal.js";
 import { loadSite, site } from "./site/site.js";
@@ -27,8 +27,10 @@ const WARNING_CHARS_MAX = 200;
 /** Below each of these, what is left is read out. At each letter it would be in the way. */
 const CHARS_FEW = [0, 20, 100];
 
+const DraftAttachments = onDemand(() => import("./composer/attachments.js"));
 const EmojiPicker = onDemand(() => import("./composer/emoji-picker.js"));
 const Outsiders = onDemand(() => import("./composer/outsiders.js"));
+const PollFields = onDemand(() => import("./polls/fields.js"));
 
 function Count({ length, max }) {
   const left = max - length;
@@ -258,7 +260,7 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
       ></textarea>
       <${Options} id=${list} completion=${completion} />
       ${format === MARKDOWN && html`<${MarkdownHint} text=${written} />`}
-      <${DraftAttachments} draft=${field("media")} />
+      ${field("media").value && html`<${DraftAttachments} draft=${field("media")} />`}
       ${poll && html`<${PollFields} draft=${field("poll")} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       ${time && html`<${ScheduleField} draft=${field("time")} />`}
       ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}

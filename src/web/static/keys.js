@@ -3,10 +3,11 @@
 import { html } from "./vendor/preact-htm.js";
 import { write } from "./composer/open.js";
 import { openDialog } from "./dialog.js";
-import { rich, t } from "./lib/i18n.js";
+import { t } from "./lib/i18n.js";
+import { onDemand } from "./lib/on-demand.js";
 import { me } from "./me.js";
 import { go } from "./router.js";
-import { Signal, useSignal } from "./signal.js";
+import { Signal } from "./signal.js";
 
 /** Where a letter leads after `g`. */
 const PLACES = {
@@ -20,53 +21,16 @@ const PLACES = {
   s: ["/settings", t("Settings")],
 };
 
-const KEYS = [
-  ["j", t("Next post")],
-  ["k", t("Previous post")],
-  ["Enter", t("Open post")],
-  ["n", t("New post")],
-  ["r", t("Reply")],
-  ["l", t("Like")],
-  ["f", t("Like")],
-  ["x", t("Show more")],
-  ["b", t("Boost")],
-  ["s", t("Bookmark")],
-  ["/", t("Search")],
-  [".", t("Go to top and show new posts")],
-  ...Object.entries(PLACES).map(([key, [, text]]) => [`g ${key}`, text]),
-  ["Ctrl Enter", t("Send")],
-  ["Esc", t("Close")],
-  ["?", t("Show keyboard shortcuts")],
-];
-
 const KEPT = "single-keys";
 
 /** Whether keys without Ctrl or the like act in this browser. Whoever dictates, or often hits a wrong key, would like and boost posts. */
-const isOn = new Signal(localStorage.getItem(KEPT) !== "off");
+export const isOn = new Signal(localStorage.getItem(KEPT) !== "off");
 isOn.watch((now) => localStorage.setItem(KEPT, now ? "on" : "off"));
 addEventListener("storage", ({ key, newValue }) => key === KEPT && isOn.set(newValue !== "off"));
 
-export const SingleKeys = () =>
-  html`<label>
-    <input type="checkbox" name=${KEPT} checked=${useSignal(isOn)} onChange=${({ target }) => isOn.set(target.checked)} />${" "}
-    ${rich("Enable single-key shortcuts, such as {key} to like a post", { key: html`<kbd>l</kbd>` })}
-  </label>`;
+const KeyList = onDemand(() => import("./settings/shortcuts.js"));
 
-export const showKeys = () =>
-  openDialog(
-    t("Keyboard shortcuts"),
-    () =>
-      html`<dl class="keys">
-        ${KEYS.map(
-          ([key, text]) =>
-            html`<div>
-              <dt>${key.split(" ").map((part) => html`<kbd>${part}</kbd>`)}</dt>
-              <dd>${text}</dd>
-            </div>`,
-        )}
-      </dl>
-      <p class="hint"><${SingleKeys} /></p>`,
-  );
+export const showKeys = () => openDialog(t("Keyboard shortcuts"), () => html`<${KeyList} places=${PLACES} isOn=${isOn} />`);
 
 const focused = () => document.activeElement?.closest("article");
 

@@ -1,14 +1,17 @@
-// The attachments of a post: a grid whose size is known before anything loads, and a viewer.
+// The attachments of a post: a grid whose size is known before anything loads.
 
 import { html, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { openDialog } from "../dialog.js";
 import { icon } from "../icons.js";
 import { t } from "../lib/i18n.js";
+import { onDemand } from "../lib/on-demand.js";
 import { useOpened } from "../lib/opened.js";
 import { expandsWarnings, mediaDisplay } from "../lib/reading.js";
 import { useSignal } from "../signal.js";
 
 /** @typedef {import("../lib/entities.js").Attachment} Attachment */
+
+const Viewer = onDemand(() => import("./viewer.js"));
 
 /** The ratio of width to height of several pictures together, and the range for one. Anything beyond it is cropped. */
 const [RATIO_GRID, RATIO_MIN, RATIO_MAX] = [3 / 2, 4 / 5, 3];
@@ -18,46 +21,6 @@ const NOUNS = { image: t("Picture"), video: t("Video"), gifv: "GIF", audio: t("A
 
 /** @type {(status: import("../lib/entities.js").Status) => string} What a summary says of a post that has no text. */
 export const attachmentSummary = ({ media_attachments: [first] }) => (first ? `[${NOUNS[first.type]}]` : "");
-
-/**
- * Shows pictures at full size. They lie side by side in a strip that snaps, so swiping is the browser's own scrolling.
- * @param {{ pictures: Attachment[], first: number }} props
- */
-function Viewer({ pictures, first }) {
-  const strip = useRef();
-  const [at, setAt] = useState(first);
-  const position = () => Math.round(strip.current.scrollLeft / strip.current.clientWidth);
-  /** @type {(to: number) => void} */
-  const show = (to) => strip.current.scrollTo({ left: ((to + pictures.length) % pictures.length) * strip.current.clientWidth });
-  useLayoutEffect(() => {
-    show(first);
-    /** @type {(event: KeyboardEvent) => void} */
-    const onKeyDown = (event) => {
-      const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
-      if (!step || event.altKey || event.metaKey) return;
-      event.preventDefault();
-      show(position() + step);
-    };
-    addEventListener("keydown", onKeyDown);
-    return () => removeEventListener("keydown", onKeyDown);
-  }, []);
-  const { url, description } = pictures[at];
-  return html`<div class="viewer" dir="ltr">
-    <div class="strip" ref=${strip} onScroll=${() => setAt(Math.max(0, Math.min(position(), pictures.length - 1)))}>
-      ${pictures.map((one) => html`<img key=${one.id} src=${one.url} alt=${one.description ?? ""} />`)}
-    </div>
-    <p class="caption" dir="auto">${description}</p>
-    <footer>
-      ${
-        pictures.length > 1 &&
-        html`<button class="icon-button" data-action="previous" aria-label=${t("Previous picture")} onClick=${() => show(at - 1)}>${icon("back")}</button>
-          <span role="status" dir="auto">${t("{number} of {total}", { number: at + 1, total: pictures.length })}</span>
-          <button class="icon-button next" data-action="next" aria-label=${t("Next picture")} onClick=${() => show(at + 1)}>${icon("back")}</button>`
-      }
-      <a href=${url} target="_blank" rel="noopener">${t("Open original")}</a>
-    </footer>
-  </div>`;
-}
 
 /** @param {{ attachment: Attachment, more: number, onOpen: () => void }} props `more` counts the pictures that have no tile. */
 function Picture({ attachment: { url, preview_url: preview, description, blurhash, meta }, more, onOpen }) {

@@ -16,7 +16,6 @@ import { Avatar, richNameOf } from "../people.js";
 import { keepPost, signalOf } from "../posts.js";
 import { useSignal } from "../signal.js";
 import { draftOf, hasContent, isSame, startWith } from "./draft.js";
-import { readForEditing } from "./posted.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("../lib/entities.js").Status} Status */
@@ -139,7 +138,8 @@ export function redraft(id) {
 
 /** @param {string} id Opens a post as it is now: it may have been changed elsewhere since it was read. */
 export function edit(id) {
-  openAnswer(t("Edit post"), readForEditing(id), (/** @type {Awaited<ReturnType<typeof readForEditing>>} */ { status, draft }) => {
+  const reading = loadModule(() => import("./posted.js")).then((/** @type {typeof import("./posted.js")} */ { readForEditing }) => readForEditing(id));
+  openAnswer(t("Edit post"), reading, (/** @type {Awaited<typeof reading>} */ { status, draft }) => {
     // A change that was begun belongs to the version that it changes.
     const purpose = `edit ${status.id} ${status.edited_at ?? ""}`;
     startWith(purpose, draft);

@@ -5,7 +5,7 @@ import { get, remove } from "../api.js";
 import { closeDialog, openDialog, useForm } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
-import { Current, Whose } from "../settings/session.js";
+import { Current, Whose } from "../settings/password.js";
 import { requestOnce } from "./remote.js";
 
 const PLACEHOLDER = "@name@example.org";

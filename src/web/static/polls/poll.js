@@ -1,4 +1,4 @@
-// Polls: voting, results, and the fields for writing one.
+// Polls: voting, results, and the button for writing one.
 
 import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { get, post } from "../api.js";
@@ -18,15 +18,13 @@ import { keepPost, notice } from "../posts.js";
  * @typedef {import("../composer/draft.js").Field<PollDraft>} Field
  */
 
-const OPTIONS_MAX = 10;
 /** In seconds. */
-const DAY = 86_400;
-const DURATIONS = [300, 1_800, 3_600, 21_600, DAY, 3 * DAY, 7 * DAY];
+export const DAY = 86_400;
 /** The cluster records the end of a poll a moment after its time. In milliseconds. */
 const END_DELAY = 3_000;
 
 /** @param {number} seconds @returns {string} */
-function duration(seconds) {
+export function duration(seconds) {
   const minutes = Math.max(1, Math.round(seconds / 60));
   if (minutes < 60) return quantity(minutes, "minute");
   return seconds < 2 * DAY && seconds !== DAY ? quantity(Math.round(minutes / 60), "hour") : quantity(Math.round(seconds / DAY), "day");
@@ -113,42 +111,4 @@ export function PollButton({ draft }) {
   return html`<button type="button" class="icon-button attach" data-action="poll" aria-label=${t("Poll")} title=${t("Poll")} aria-pressed=${String(Boolean(draft.value))} onClick=${toggle}>
     ${icon("poll")}
   </button>`;
-}
-
-/** Blank options are not sent. @param {{ draft: Field, poll: PollDraft, isEdit: boolean }} props */
-export function PollFields({ draft, poll, isEdit }) {
-  /** @param {Partial<PollDraft>} change */
-  const set = (change) => draft.set({ ...poll, ...change });
-  /** @param {KeyboardEvent} event */
-  const keepOpen = (event) => void (event.key === "Enter" && !event.isComposing && !event.ctrlKey && !event.metaKey && event.preventDefault());
-  /** @param {"multiple" | "hide_totals"} name @param {string} text */
-  const flag = (name, text) =>
-    html`<label><input type="checkbox" name=${name} checked=${Boolean(poll[name])} onChange=${() => set({ [name]: !poll[name] })} /> ${text}</label>`;
-  // A redraft keeps the duration that an app has chosen.
-  const durations = [...new Set([...DURATIONS, poll.expires_in ?? DAY])].sort((one, other) => one - other);
-  const filled = poll.options.map((option) => option.trim()).filter(Boolean);
-  return html`<div class="poll-fields" role="group" aria-label=${t("Poll")} onKeyDown=${(/** @type {KeyboardEvent} */ event) => event.target instanceof HTMLInputElement && keepOpen(event)}>
-    ${poll.options.map(
-      (option, index) =>
-        html`<input
-          type="text"
-          dir="auto"
-          maxlength="100"
-          value=${option}
-          placeholder=${t("Option {number}", { number: index + 1 })}
-          aria-label=${t("Option {number}", { number: index + 1 })}
-          onInput=${(/** @type {{ target: HTMLInputElement }} */ { target }) => set({ options: poll.options.with(index, target.value) })}
-        />`,
-    )}
-    <p>
-      ${poll.options.length < OPTIONS_MAX && html`<button type="button" class="link" data-action="add-option" onClick=${() => set({ options: [...poll.options, ""] })}>${t("Add option")}</button>`}
-      <select aria-label=${t("Poll duration")} value=${poll.expires_in ?? ""} onChange=${(/** @type {{ target: HTMLSelectElement }} */ { target }) => set({ expires_in: Number(target.value) || undefined })}>
-        ${!poll.expires_in && html`<option value="">${t("Keep the end")}</option>`}
-        ${durations.map((seconds) => html`<option value=${seconds}>${duration(seconds)}</option>`)}
-      </select>
-      ${flag("multiple", t("Multiple choice"))} ${!isEdit && flag("hide_totals", t("Hide results until the end"))}
-    </p>
-    ${new Set(filled).size < filled.length && html`<p role="alert">${t("The options must differ.")}</p>`}
-    ${isEdit && html`<p class="hint">${t("Changing the options resets the votes.")}</p>`}
-  </div>`;
 }

@@ -1,41 +1,18 @@
 // Logging out, switching accounts, and the password that an account needs before either.
 
-import { html } from "../vendor/preact-htm.js";
-import { get, post } from "../api.js";
-import { PasswordField } from "../components/password.js";
-import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
-import { rich, t } from "../lib/i18n.js";
+import { get } from "../api.js";
+import { confirm } from "../dialog.js";
+import { t } from "../lib/i18n.js";
+import { NOT_LOADED, loadModule } from "../lib/on-demand.js";
 import { leaving, logOut, me, setLeaving } from "../me.js";
 import { TAKEN_OVER, deliver } from "../outbox.js";
+import { notice } from "../posts.js";
 import { go } from "../router.js";
 
 export const readAccess = () => get("/api/gaggle/access");
 
-/**
- * Asks for the current password, if there is one. Otherwise a stolen phone would be enough to take over the account.
- * @param {{ hasPassword: boolean }} props
- */
-export const Current = ({ hasPassword, ...rest }) =>
-  hasPassword && html`<${PasswordField} label=${t("Current password")} name="current_password" required ...${rest} />`;
-
-/** Tells password managers whose password a form is about. They leave out fields of the type "hidden". */
-export const Whose = () => html`<input type="text" name="username" autocomplete="username" value=${me.value?.acct} readonly hidden />`;
-
-/** @param {{ action: string, onDone: () => void, hasPassword?: boolean, isFocused?: boolean }} props */
-export function PasswordForm({ action, onDone, hasPassword = false, isFocused = false }) {
-  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form, /** @type {AbortSignal} */ until) => {
-    await post("/api/gaggle/password", Object.fromEntries(new FormData(form)), {}, until);
-    form.reset();
-    onDone();
-  });
-  return html`<form class="form" onSubmit=${onSubmit}>
-    <${Whose} />
-    <${Current} hasPassword=${hasPassword} />
-    <${PasswordField} label=${t("New password")} isNew required autofocus=${isFocused} />
-    ${error && html`<p role="alert">${error}</p>`}
-    <div class="choices"><button class="button" data-action="set-password" disabled=${isBusy}>${action}</button></div>
-  </form>`;
-}
+/** @type {() => Promise<typeof import("./password.js")>} */
+const loadDialogs = () => loadModule(() => import("./password.js"));
 
 let isLeaving = false;
 
@@ -57,34 +34,14 @@ export async function leave(next) {
   const out = () => logOut(id, next);
   if (!access || access.password) return out();
   setLeaving(null);
-  const isOnMachine = access.devices.some(isMachine);
-  openDialog(
-    t("Set a password first"),
-    () =>
-      html`<p class="hint">
-          ${t("Your account has no password yet. Set one so that you can log back in as @{name}.", { name: me.value.acct })}
-        </p>
-        <${PasswordForm} action=${t("Set password and log out")} isFocused onDone=${out} />
-        ${
-          isOnMachine &&
-          html`<p class="hint">
-            <button class="link" data-action="log-out" onClick=${out}>${t("Log out without a password")}</button><br />
-            ${rich("To log back in, run {command} on your computer and enter the code it prints.", { command: html`<code>gaggle device add</code>` })}
-          </p>`
-        }`,
-  );
+  loadDialogs().then(({ askBeforeLeaving }) => askBeforeLeaving(access.devices.some(isMachine), out), () => notice.set(NOT_LOADED));
 }
 
 /** A link works once, and may have opened in the browser of a messenger. */
 async function offerPassword() {
   const { password, devices } = await readAccess();
   if (password || devices.some(isMachine)) return;
-  openDialog(
-    t("Set a password"),
-    () =>
-      html`<p class="hint">${t("Choose a password to log in as @{name} on other devices and in apps.", { name: me.value.acct })}</p>
-        <${PasswordForm} action=${t("Set password")} isFocused onDone=${closeDialog} />`,
-  );
+  (await loadDialogs()).offer();
 }
 
 /** Continues a logout that another tab, or this one before a reload, has started. */
