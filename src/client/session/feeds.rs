@@ -85,8 +85,17 @@ impl EventKey {
 #[derive(Debug, Default)]
 struct Recent {
     order: VecDeque<EventKey>,
-    /// For each event, its time (for notifications only) and the connection that brought it.
-    delivered: BTreeMap<EventKey, (Wall, ConnId)>,
+    delivered: BTreeMap<EventKey, Arrival>,
+}
+
+/// The last arrival of an event.
+#[derive(Debug, Clone, Copy)]
+struct Arrival {
+    /// The time of a notification, and zero for other events.
+    at: Wall,
+    conn: ConnId,
+    /// Whether an equal event had arrived shortly before.
+    is_repeat: bool,
 }
 
 impl Recent {
@@ -95,12 +104,17 @@ impl Recent {
         let Some(key) = EventKey::of(item) else { return true };
         let at =
             if let StreamEvent::Notification { notification, .. } = item { notification.created_at() } else { Wall(0) };
-        let before = self.delivered.insert(key.clone(), (at, conn));
-        // Operators can restore a removed post, and a rejected account can ask again. On the same connection, those are new events.
-        let may_recur =
-            matches!(key, EventKey::Delete(_) | EventKey::Notification(NotificationKind::FollowRequest, ..));
-        let has_recurred = |on: ConnId| may_recur && on == conn;
-        if before.is_some_and(|(time, on)| at.0.abs_diff(time.0) < micros(DUPLICATE_WINDOW) && !has_recurred(on)) {
+        let before = self.delivered.get(&key).copied();
+        let repeated = before.filter(|last| at.0.abs_diff(last.at.0) < micros(DUPLICATE_WINDOW));
+        self.delivered.insert(key.clone(), Arrival { at, conn, is_repeat: repeated.is_some() });
+        let is_new_again = |last: Arrival| match key {
+            // Operators can restore a removed post.
+            EventKey::Delete(_) => last.conn == conn,
+            // A rejected account can ask again. One that asks in a loop must not flood its target.
+            EventKey::Notification(NotificationKind::FollowRequest, ..) => last.conn == conn && !last.is_repeat,
+            _ => false,
+        };
+        if !repeated.is_none_or(is_new_again) {
             return false;
         }
         // A post arrives with its newest text. Suppress the events of the edits that led to that text.

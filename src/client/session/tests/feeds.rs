@@ -95,12 +95,24 @@ fn a_delete_that_is_repeated_at_another_host_is_delivered_once() {
 /// for read there.
 #[test]
 fn an_action_that_is_repeated_much_later_notifies_again() {
+    check_repeats(NotificationKind::Follow, &[(2, 100, 1), (3, 101, 0), (4, 200, 1)]);
+}
+
+/// A rejected account may ask again, but cannot flood its target by asking in a loop.
+#[test]
+fn a_follow_request_notifies_twice_in_a_row_at_most() {
+    let rows = [(2, 100, 1), (3, 101, 1), (4, 102, 0), (5, 103, 0), (6, 200, 1), (7, 201, 1)];
+    check_repeats(NotificationKind::FollowRequest, &rows);
+}
+
+/// Each row has a notification's sequence number and time, and how many events the feed delivers for it.
+fn check_repeats(kind: NotificationKind, rows: &[(u64, u64, usize)]) {
     let mut rig = Rig::served(|_| {});
     let feed = FeedKey(9);
     rig.input(want(feed, vector("h3", 1)));
-    for (seq, seconds, count) in [(2, 100, 1), (3, 101, 0), (4, 200, 1)] {
+    for (seq, seconds, count) in rows.iter().copied() {
         let timestamp = Timestamp { hlc: Hlc::at(Wall(seconds * 1_000_000)), ..shown("h3", 2, "p").timestamp };
-        let joined = Notification::from_parts(NotificationKind::Follow, "bob".into(), timestamp);
+        let joined = Notification::from_parts(kind, "bob".into(), timestamp);
         let items = vec![StreamEvent::Notification { notification: joined, cursor: vector("h3", seq) }];
         let token = SessionToken { vector: vector("h3", seq), hlc: Hlc::ZERO };
         let frame = FeedFrame::Events { events: items.clone(), cursor: vector("h3", seq), token };
