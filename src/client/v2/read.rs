@@ -246,6 +246,17 @@ impl Client {
         selection: &PostSelection,
         range: TimeRange,
     ) -> Result<Vec<PostView>, ClientError> {
+        self.select_metered(of, selection, range, || Ok(())).await
+    }
+
+    /// As [`Self::select`], but calls `charge` before each query after the first, and stops at its error.
+    pub async fn select_metered<E: From<ClientError>>(
+        &self,
+        of: Timeline,
+        selection: &PostSelection,
+        range: TimeRange,
+        charge: impl Fn() -> Result<(), E>,
+    ) -> Result<Vec<PostView>, E> {
         let deadline = self.deadline();
         let is_marked = matches!(of, Timeline::Marked(_));
         let is_inside = |at: Hlc| Some(at) > range.after && range.before.is_none_or(|before| at < before);
@@ -281,6 +292,7 @@ impl Client {
             else {
                 break;
             };
+            charge()?;
             query.limit = query.limit.saturating_mul(2).min(limits::ANSWER_POSTS_MAX);
             if range.from_oldest { query.after = Some(last.hlc) } else { query.before = Some(last) }
         }

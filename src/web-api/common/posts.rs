@@ -105,9 +105,11 @@ async fn merged(
     lists: &[Timeline],
     selection: &PostSelection,
 ) -> ApiResult<Vec<PostView>> {
-    let read = |list: &Timeline| caller.client.select(list.clone(), selection, page.range());
+    // Each further query counts as a request. During an upgrade, a selective page takes many.
+    let charge = || caller.gateway.rate_limits.request(caller.principal);
+    let read = |list: &Timeline| caller.client.select_metered(list.clone(), selection, page.range(), charge);
     if let [list] = lists {
-        return Ok(read(list).await?);
+        return read(list).await;
     }
     let mut posts = Vec::new();
     for list in lists {

@@ -11,6 +11,8 @@ use super::{PROCESSES, check_new_setting_is_rejected};
 use crate::data::released::{columns, read};
 use crate::faults::cloning;
 use gaggle_base::capability;
+use gaggle_testkit::http::browser::{Browser, PASSWORD};
+use gaggle_testkit::http::direct;
 use gaggle_testkit::http::posts::{eventually, path, users};
 use gaggle_testkit::processes::cli::{self, Ended, binary};
 use gaggle_testkit::processes::keeper::Up;
@@ -181,8 +183,37 @@ async fn a_new_gateway_selects_from_the_primaries_of_the_release() {
             assert_eq!(ann.get(&format!("/api/v1/{path}")).as_array().unwrap().len(), count, "{path}");
         }
         assert_eq!(ann.get("/api/v2/notifications/unread_count")["count"], 2);
+        check_further_queries_count(&ann, &cluster.gateways()[0]);
+        check_password_retry(&cluster.gateways()[0]);
     });
     stop_nodes(nodes);
+}
+
+/// The gateway must skip the posts itself, so each further query counts against the rate limit of 1,000.
+fn check_further_queries_count(ann: &App, gateway: &str) {
+    for number in 0..100 {
+        ann.post(&format!("no picture {number}"));
+    }
+    let agent: ureq::Agent = direct::agent().build().into();
+    eventually("a request that counts several times", || {
+        let url = format!("http://{gateway}/api/v1/timelines/public?only_media=true&limit=1");
+        let response = agent.get(url).call().unwrap();
+        let remaining: u32 = response.headers()["x-ratelimit-remaining"].to_str().unwrap().parse().unwrap();
+        (response.status() == 200 && remaining < 997).then_some(())
+    });
+}
+
+fn check_password_retry(gateway: &str) {
+    let mut cat = Browser::at(gateway);
+    cat.sign_up("cat", json!({})).ok();
+    let agent: ureq::Agent = direct::agent().build().into();
+    let change = json!({"current_password": PASSWORD, "password": "better horse"}).to_string();
+    for attempt in 0..2 {
+        let request = agent.post(format!("http://{gateway}/api/gaggle/password")).header("cookie", &cat.cookie);
+        let request = request.header("sec-fetch-site", "same-origin").content_type("application/json");
+        let response = request.header("idempotency-key", "3f2b8c1e-7d4a-4e6b-9a5c-1b2d3e4f5a6b").send(&change).unwrap();
+        assert_eq!(response.status(), 200, "attempt {attempt}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
