@@ -59,7 +59,6 @@ export default function DraftAttachments({ draft }) {
   const { items, sensitive } = mediaIn(draft);
   // The picture stays large when its field loses the focus: shrinking would move the button that is being clicked.
   const [described, setDescribed] = useState("");
-  if (items.length === 0) return null;
   /** @type {(item: Item, at: number) => unknown} */
   const row = (item, at) =>
     html`<${Row}

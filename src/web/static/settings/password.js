@@ -55,7 +55,7 @@ export function askBeforeLeaving(isOnMachine, out) {
   );
 }
 
-export function offer() {
+export function suggestPassword() {
   openDialog(
     t("Set a password"),
     () =>

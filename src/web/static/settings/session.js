@@ -41,7 +41,7 @@ export async function leave(next) {
 async function offerPassword() {
   const { password, devices } = await readAccess();
   if (password || devices.some(isMachine)) return;
-  (await loadDialogs()).offer();
+  (await loadDialogs()).suggestPassword();
 }
 
 /** Continues a logout that another tab, or this one before a reload, has started. */
