@@ -16,8 +16,9 @@ use crate::social::tables::view::View;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Hlc;
 
-/// An author's list is narrowed after so many of its items beyond the size of the page.
-const PASSED_MAX: usize = 8;
+/// An author's list is narrowed after this many of its items beyond the size of the page, or two pages if that is more.
+/// Narrowing reads all follows and seeks in each class, which would cost an ordinary page more than it saves.
+const PASSED_MIN: usize = 8;
 
 /// An author whose lists are not open yet.
 pub(super) struct Author {
@@ -89,7 +90,18 @@ impl Sources<'_> {
         self.parts.iter().flatten().for_each(|part| part.clone().add_to(&mut merged, view, stretch));
         let closed =
             self.authors.iter().filter_map(|author| Some((author.first_in(view, stretch)?, author.index))).collect();
-        Items { sources: self, view, stretch, merged, closed, opened: Vec::new(), left: size, passed: BTreeMap::new() }
+        let passed_max = size.saturating_mul(2).max(PASSED_MIN);
+        Items {
+            sources: self,
+            view,
+            stretch,
+            merged,
+            closed,
+            opened: Vec::new(),
+            left: size,
+            passed: BTreeMap::new(),
+            passed_max,
+        }
     }
 }
 
@@ -107,6 +119,8 @@ pub(super) struct Items<'a> {
     left: usize,
     /// The number of each account's items after those.
     passed: BTreeMap<UserId, usize>,
+    /// The number at which the account's list is narrowed.
+    passed_max: usize,
 }
 
 impl Items<'_> {
@@ -150,7 +164,7 @@ impl Iterator for Items<'_> {
         } else if !self.opened.is_empty() {
             let passed = self.passed.entry(item.user).or_default();
             *passed += 1;
-            if *passed == PASSED_MAX {
+            if *passed == self.passed_max {
                 self.narrow(&item);
             }
         }
