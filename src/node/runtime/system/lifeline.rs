@@ -157,7 +157,12 @@ mod tests {
         for sender in vec![sender; 3] {
             let holder = ProcessHandle::open(holder.process()).unwrap().unwrap();
             let file = find(holder.process().pid).unwrap();
-            let wait = move || wait_on(&file).map(|()| sender.send(holder.state()));
+            let wait = move || {
+                let state = wait_on(&file).map(|()| holder.state());
+                // While it is open, the file looks like a lifeline of this process.
+                drop(file);
+                state.map(|state| sender.send(state))
+            };
             std::thread::Builder::new().spawn(wait).unwrap();
         }
         states
