@@ -35,6 +35,8 @@ const RECENT_MAX: usize = 4_096;
 const ALL_RECENT_MAX: usize = 1 << 19;
 /// Equal notifications that are this far apart stem from separate actions, because no request is retried for so long.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(60);
+/// The most follow requests of one account that a feed delivers while they arrive within that window of each other.
+const FOLLOW_REQUESTS_MAX: u8 = 3;
 
 #[derive(Debug)]
 struct Feed {
@@ -94,8 +96,8 @@ struct Arrival {
     /// The time of a notification, and zero for other events.
     at: Wall,
     conn: ConnId,
-    /// Whether an equal event had arrived shortly before.
-    is_repeat: bool,
+    /// How many equal events had arrived before it, each shortly before the next.
+    repeats: u8,
 }
 
 impl Recent {
@@ -106,12 +108,15 @@ impl Recent {
             if let StreamEvent::Notification { notification, .. } = item { notification.created_at() } else { Wall(0) };
         let before = self.delivered.get(&key).copied();
         let repeated = before.filter(|last| at.0.abs_diff(last.at.0) < micros(DUPLICATE_WINDOW));
-        self.delivered.insert(key.clone(), Arrival { at, conn, is_repeat: repeated.is_some() });
+        let repeats = repeated.map_or(0, |last| last.repeats.saturating_add(1));
+        self.delivered.insert(key.clone(), Arrival { at, conn, repeats });
         let is_new_again = |last: Arrival| match key {
             // Operators can restore a removed post.
             EventKey::Delete(_) => last.conn == conn,
             // A rejected account can ask again. One that asks in a loop must not flood its target.
-            EventKey::Notification(NotificationKind::FollowRequest, ..) => last.conn == conn && !last.is_repeat,
+            EventKey::Notification(NotificationKind::FollowRequest, ..) => {
+                last.conn == conn && repeats < FOLLOW_REQUESTS_MAX
+            }
             _ => false,
         };
         if !repeated.is_none_or(is_new_again) {

@@ -100,8 +100,8 @@ fn an_action_that_is_repeated_much_later_notifies_again() {
 
 /// A rejected account may ask again, but cannot flood its target by asking in a loop.
 #[test]
-fn a_follow_request_notifies_twice_in_a_row_at_most() {
-    let rows = [(2, 100, 1), (3, 101, 1), (4, 102, 0), (5, 103, 0), (6, 200, 1), (7, 201, 1)];
+fn a_follow_request_notifies_three_times_in_a_row_at_most() {
+    let rows = [(2, 100, 1), (3, 101, 1), (4, 102, 1), (5, 103, 0), (6, 104, 0), (7, 200, 1), (8, 201, 1)];
     check_repeats(NotificationKind::FollowRequest, &rows);
 }
 
