@@ -117,7 +117,7 @@ impl Recent {
             EventKey::Notification(NotificationKind::FollowRequest, ..) => {
                 last.conn == conn && repeats < FOLLOW_REQUESTS_MAX
             }
-            _ => false,
+            EventKey::Post(_) | EventKey::Boost(_) | EventKey::Text(..) | EventKey::Notification(..) => false,
         };
         if !repeated.is_none_or(is_new_again) {
             return false;
