@@ -18,6 +18,7 @@ mod v2 {
     pub(crate) use gaggle_protocol::model::collection::Collection;
     pub(crate) use gaggle_protocol::model::posts::post::{PostId, Visibility};
     pub(crate) use gaggle_protocol::model::posts::quote::QuotePolicy;
+    pub(crate) use gaggle_protocol::model::posts::reply_policy::{ReplyDefaults, ReplyPolicy};
     pub(crate) use gaggle_protocol::model::users::preferences::WebVisibility;
 }
 

@@ -5,7 +5,9 @@ use serde_json::json;
 use super::old_profile::Choices;
 use super::profile::IMPORTED;
 use super::report::{Error, Report};
-use gaggle_client::v2::{Action, Client, Collection, Operation, Preferences, Profile, ProfileUpdate, Value};
+use gaggle_client::v2::{
+    Action, Client, Collection, Operation, Preferences, Profile, ProfileUpdate, RecordKey, ReplyDefaults, Value, reads,
+};
 
 impl Choices {
     pub(super) async fn import(&self, client: &Client, me: &Profile, report: &mut Report) -> Result<(), Error> {
@@ -34,6 +36,13 @@ impl Choices {
         if self.quote_policy > preferences.quote_policy.unwrap_or_default() {
             update.preferences.push(json!({"quote_policy": self.quote_policy}).to_string());
             parts.push("who can quote");
+        }
+        if self.replies != ReplyDefaults::default() {
+            let stored = client.read(reads::records::value(Collection::ReplyDefaults, RecordKey::Own)).await?;
+            if stored.get::<ReplyDefaults>().unwrap_or_default() == ReplyDefaults::default() {
+                update.ops.push(Operation::set_own(Collection::ReplyDefaults, Value::of(&self.replies)));
+                parts.push("who can reply");
+            }
         }
         let locks = self.is_locked && !me.locked;
         update.locked = locks.then_some(true);

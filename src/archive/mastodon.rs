@@ -8,6 +8,7 @@ use super::items::{list, parse_micros, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
 use super::old_profile::{Choices, OldProfile};
 use gaggle_client::v2::{Collection, QuotePolicy, Visibility};
+use gaggle_client::v2::{ReplyDefaults, ReplyPolicy};
 
 /// The file with the posts.
 pub(super) const OUTBOX: &str = "outbox.json";
@@ -67,6 +68,7 @@ pub(super) fn post(activity: &Value) -> Result<OldPost, Skipped> {
         language: note["contentMap"].as_object().and_then(|by_language| by_language.keys().next().cloned()),
         visibility,
         quote_policy: quote_policy(activity),
+        reply_policy: reply_policy(activity),
         media: list(&note["attachment"]).iter().map(media).collect(),
         changes,
         uri,
@@ -101,6 +103,7 @@ pub(super) fn profile(actor: &Value, preferences: &Value) -> OldProfile {
             web_visibility: Deserialize::deserialize(&preferences["web_visibility"]).unwrap_or_default(),
             visibility: Deserialize::deserialize(&preferences["privacy"]).unwrap_or_default(),
             quote_policy: Deserialize::deserialize(&preferences["quote_policy"]).unwrap_or_default(),
+            replies: reply_defaults(&preferences["interaction_policies"]),
         },
         opt_outs: ["discoverable"].into_iter().filter(|key| actor[key] == false).collect(),
         pictures: ["icon", "image"].map(|key| actor[key]["url"].as_str().map(str::to_owned)),
@@ -128,6 +131,27 @@ fn visibility(activity: &Value) -> Visibility {
 
 fn followers(activity: &Value) -> String {
     format!("{}/followers", activity["object"]["attributedTo"].as_str().unwrap_or(text(&activity["actor"])))
+}
+
+/// Those who needed approval may not reply here.
+fn reply_policy(activity: &Value) -> Option<ReplyPolicy> {
+    let rule = activity["object"]["interactionPolicy"].get("canReply")?;
+    let name = |uri: &Value| match text(uri) {
+        uri if PUBLIC.contains(&uri) => Some("public"),
+        uri => ["followers", "following"].into_iter().find(|name| uri.rsplit('/').next() == Some(name)),
+    };
+    let approved = list(rule.get("automaticApproval").unwrap_or(&rule["always"]));
+    ReplyPolicy::named(approved.iter().filter_map(name)).ok()?.limit()
+}
+
+fn reply_defaults(policies: &Value) -> ReplyDefaults {
+    let of = |visibility: &str| {
+        let names = policies[visibility]["can_reply"]["automatic_approval"].as_array();
+        names.and_then(|names| ReplyPolicy::named(names.iter().map(text)).ok()).unwrap_or_default()
+    };
+    // All readers of a followers-only post are followers or mentioned.
+    let private = Some(of("private")).filter(|policy| *policy != ReplyPolicy::Followers).unwrap_or_default();
+    ReplyDefaults { public: of("public"), unlisted: of("unlisted"), private }
 }
 
 fn quote_policy(activity: &Value) -> Option<QuotePolicy> {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use gaggle_base::id::{RequestId, UserId};
 use gaggle_client::text::{Part, Syntax};
-use gaggle_client::v2::{PostId, QuotePolicy, Visibility};
+use gaggle_client::v2::{PostId, QuotePolicy, ReplyPolicy, Visibility};
 
 /// A post of an archive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +25,8 @@ pub(super) struct OldPost {
     pub(super) visibility: Visibility,
     /// Who could quote it, if the archive says.
     pub(super) quote_policy: Option<QuotePolicy>,
+    /// Who could reply to it, if that was limited.
+    pub(super) reply_policy: Option<ReplyPolicy>,
     pub(super) media: Vec<OldMedia>,
     /// What had to be changed, for the report.
     pub(super) changes: Vec<String>,

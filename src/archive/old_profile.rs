@@ -1,6 +1,6 @@
 //! A profile of another site, in the form that all archive formats are converted to.
 
-use gaggle_client::v2::{Collection, QuotePolicy, Visibility, WebVisibility};
+use gaggle_client::v2::{Collection, QuotePolicy, ReplyDefaults, Visibility, WebVisibility};
 
 /// A profile on another site.
 #[derive(Debug, Default)]
@@ -24,4 +24,5 @@ pub(super) struct Choices {
     pub(super) web_visibility: WebVisibility,
     pub(super) visibility: Visibility,
     pub(super) quote_policy: QuotePolicy,
+    pub(super) replies: ReplyDefaults,
 }

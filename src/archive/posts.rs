@@ -270,6 +270,7 @@ impl<D: Destination> Writer<'_, D> {
         post.visibility = Some(old.visibility);
         post.is_markdown = old.plain.is_some().then_some(true);
         post.quote_policy = old.quote_policy;
+        post.reply_policy = old.reply_policy;
         post.created = Some(Hlc::at(time));
         match self.client.write(Operation::Post(post)).id(id.request).await {
             // An earlier import's post, which has been deleted since, is acknowledged with its own timestamp.

@@ -148,6 +148,7 @@ impl Tweets {
         Ok(OldPost {
             plain: None,
             quote_policy: None,
+            reply_policy: None,
             uri: uri_of(id),
             micros,
             parent: parent.as_str().map(|id| self.latest_uri(id)),

@@ -26,3 +26,13 @@ pub const FAILURE_NOTICES: u16 = 18;
 pub const CASE_DETAILS: u16 = 18;
 /// Recovery codes can be replaced without a new secret.
 pub const NEW_RECOVERY_CODES: u16 = 18;
+/// Members log in through an OpenID provider, and staff create accounts.
+pub const SINGLE_SIGN_ON: u16 = 18;
+/// An author limits who may reply.
+pub const REPLY_LIMITS: u16 = 18;
+/// The site subscribes to lists of blocked domains.
+pub const BLOCKLISTS: u16 = 18;
+/// Emoji have categories.
+pub const EMOJI_CATEGORIES: u16 = 18;
+/// A bulk action disables logins.
+pub const BULK_DISABLE: u16 = 18;

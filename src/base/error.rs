@@ -239,6 +239,9 @@ reasons! {
     SeveralChoices = 109, "several-choices", BadRequest, "You have already voted on this poll in the same request, and it allows only one choice. No vote was stored";
     LeaseExpired = 110, "lease-expired", TooOld, "this request waited too long to be ordered among later ones, and this attempt stored nothing";
     Overtaken = 111, "overtaken", TooOld, "you have changed the same thing since this request was sent, so this attempt stored nothing";
+    RepliesLimited = 112, "replies-limited", Blocked, "the author of this post has limited who may reply to it";
+    SingleSignOnOnly = 113, "single-sign-on-only", WrongCode, "this site has no passwords for its members: log in with single sign-on";
+    AccessPaused = 114, "access-paused", Suspended, "your access is paused, because your organisation no longer confirms your login: log in again with single sign-on";
 }
 
 impl Reason {

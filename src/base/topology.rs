@@ -21,7 +21,9 @@ mod parse;
 mod settings;
 pub mod shared;
 mod source;
+mod sso;
 mod store;
+mod translation;
 mod typed;
 
 pub use acme::Acme;
@@ -38,3 +40,5 @@ pub use model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Re
 pub use settings::{EngineSettings, Settings};
 pub use shared::load;
 pub use source::TopologyError;
+pub use sso::{Sso, is_protected};
+pub use translation::Translation;

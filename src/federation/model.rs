@@ -470,6 +470,13 @@ pub enum Kind {
         /// The quoting post.
         instrument: Reference,
     },
+    /// Asks for permission to reply to a post, as GoToSocial does.
+    ReplyRequest {
+        /// The parent.
+        object: Url,
+        /// The reply.
+        instrument: Reference,
+    },
     /// The name of a type that Gaggle ignores.
     Unsupported(String),
 }

@@ -8,7 +8,9 @@ use gaggle_base::limits;
 use gaggle_base::topology::shared::{Key, Layers, SettingError};
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, Outgoing, Page, ServerStatus, Severity};
-use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, key_of, operator_id, reads};
+use gaggle_client::v2::{
+    Client, Collection, DomainRules, Operation, RecordKey, Value, blocklist, key_of, operator_id, reads,
+};
 use gaggle_federation::domain_list::{self, DomainBlock};
 
 /// The most characters in a rule's comment. Two such comments and a domain fit in a record.
@@ -116,7 +118,10 @@ async fn count(
 /// The rules for domains, as they were read.
 #[derive(Debug, Default)]
 pub struct Rules {
+    /// Those that admins and operators have made.
     pub by_domain: BTreeMap<String, DomainRule>,
+    /// Those with the ones that subscribed lists cause.
+    pub all: DomainRules,
     /// Whether only the allowed domains federate.
     pub is_allow_list: bool,
 }
@@ -138,11 +143,12 @@ pub struct Imported {
 impl Rules {
     /// Reads the rules. `client` must have an operator's key.
     pub async fn read(layers: &Layers, client: &Client) -> Result<Self, Error> {
-        let rules = client.values::<DomainRule>().await?.into_iter();
-        let by_domain = rules.map(|rule| (rule.domain.clone(), rule)).collect();
+        let all = client.domain_rules(None).await?;
+        let own = all.in_effect.iter().filter(|(_, caused)| caused.lists.is_empty());
+        let by_domain = own.map(|(domain, caused)| (domain.clone(), caused.rule.clone())).collect();
         // The key counts even while federation is off, so that the list can be prepared.
         let mode = layers.shown(Key::find("federation.allow_list")?, &layers.resolve("").map_err(SettingError::from)?);
-        Ok(Self { by_domain, is_allow_list: mode.is_some_and(|flag| flag == "true") })
+        Ok(Self { by_domain, all, is_allow_list: mode.is_some_and(|flag| flag == "true") })
     }
 
     /// The domain's rule with another severity. Its comments and its treatment of reports stay.
@@ -163,8 +169,10 @@ impl Rules {
     /// The rule with which a domain federates fully; `None` if it does so without one.
     pub fn allowing(&self, domain: &str) -> Option<DomainRule> {
         let own = self.by_domain.get(domain).filter(|rule| rule.severity == Severity::Allow).cloned();
-        let is_needed =
-            self.is_allow_list || self.inherited(domain).is_some_and(|rule| rule.severity != Severity::Allow);
+        // A list may name the domain now or later.
+        let is_needed = self.is_allow_list
+            || !self.all.lists.is_empty()
+            || self.inherited(domain).is_some_and(|rule| rule.severity != Severity::Allow);
         own.or_else(|| is_needed.then(|| self.with_severity(domain, Severity::Allow)))
     }
 
@@ -172,6 +180,13 @@ impl Rules {
     /// parent.
     pub fn inherited(&self, domain: &str) -> Option<&DomainRule> {
         DomainRule::covering(domain).filter(|name| *name != domain).find_map(|name| self.by_domain.get(name))
+    }
+
+    /// The rule in effect for a domain if it has this one of its own, or none.
+    pub fn applied(&self, domain: &str, own: Option<&DomainRule>) -> Option<DomainRule> {
+        let others = self.by_domain.values().filter(|rule| rule.domain != domain);
+        let mut all = blocklist::in_effect(others.chain(own).cloned(), &self.all.rows);
+        DomainRule::covering(domain).find_map(|name| all.remove(name)).map(|caused| caused.rule)
     }
 
     /// Stores or removes the rule of a domain. Returns whether that changed anything.

@@ -74,6 +74,7 @@ pub fn resources() -> ApiRoutes {
         .merge(posts::quotes::routes())
         .merge(gaggle_web::ui::previews::api_routes())
         .merge(graph::relationships::routes())
+        .merge(posts::reply_limits::routes())
         .merge(reports::routes())
         .merge(posts::scheduled::routes())
         .merge(feeds::search::routes())
@@ -87,5 +88,6 @@ pub fn resources() -> ApiRoutes {
         .merge(feeds::timelines::routes())
         .merge(feeds::trends::routes())
         .merge(auth::totp::routes())
+        .merge(posts::translation::routes())
         .merge(unsupported::routes())
 }

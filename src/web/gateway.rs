@@ -230,7 +230,8 @@ async fn serve(options: &GatewayOptions, settings: &Settings, opened: Opened, ap
         workers.spawn(media::remote::purge::worker(folder).run(&first));
     }
     let remote_media = host_folder.as_deref().map(media::remote::routes).unwrap_or_default();
-    let routes = api().merge(oauth::routes()).merge(federation::routes()).merge(remote_media);
+    let routes =
+        api().merge(oauth::routes()).merge(crate::sso::routes()).merge(federation::routes()).merge(remote_media);
     let follow_settings = live::follow((options.topology.clone(), settings.clone()), |topology, settings| {
         let is_unchanged = topology == first.topology && settings == first.settings && current.is_unset();
         let gateway = if is_unchanged { Arc::clone(&first) } else { build(topology, &settings) };
@@ -255,7 +256,7 @@ async fn serve(options: &GatewayOptions, settings: &Settings, opened: Opened, ap
 
 /// The paths that a gateway serves besides the API and files. `tests/api` looks for leaks in all of them.
 pub fn page_routes() -> Routes {
-    oauth::routes().merge(federation::routes()).merge(ui::routes(&Web::default()))
+    oauth::routes().merge(crate::sso::routes()).merge(federation::routes()).merge(ui::routes(&Web::default()))
 }
 
 /// The state and the router for the current settings. A change replaces both, and open connections use the new ones for
@@ -299,6 +300,8 @@ async fn run_services(gateway: Arc<Gateway>, me: ProcessId, certificate: Option<
     services.spawn(jobs::worker(&gateway, me).run(&gateway));
     services.spawn(jobs::auto_delete::Clocks::default().run(&gateway));
     services.spawn(oauth::sign_up_guards::Defences::default().run(&gateway));
+    services.spawn(crate::sso::checks::Checks(me).run(&gateway));
+    services.spawn(federation::blocklists::Refresh(me).run(&gateway));
     services.spawn(federation::upkeep::run(Arc::clone(&gateway), me));
     services.spawn(alerts::run(gateway, me, certificate));
     while services.join_next().await.is_some() {}

@@ -16,6 +16,7 @@
 //! | `gateway` | binds the address, connects to the cluster and assembles the router |
 //! | `jobs` | runs background jobs |
 //! | `media` | uploads, and the cache of other servers' files |
+//! | `sso`, `translation` | single sign-on; the translation of posts |
 //! | `federation` | ActivityPub: inbox, delivery, and the documents of local accounts and posts |
 //! | `oauth`, `ui` | authorization and login; the web UI's files |
 //! | `hosting` | certificates, DNS, the floating address, readiness, outside services and alerts |
@@ -49,7 +50,9 @@ pub mod response;
 mod retry;
 pub mod scopes;
 pub mod server;
+pub mod sso;
 pub mod token;
+pub mod translation;
 pub mod ui;
 mod worker;
 

@@ -22,7 +22,9 @@ use super::media::RawMedia;
 use super::model::{AckLevel, Budgets, HostSpec, PostsKept, ProcessSpec, Readers, Registration, Role, Topology, Web};
 use super::settings::{EngineSettings, Settings};
 use super::source::{Source, TopologyError};
+use super::sso::RawSso;
 use super::store::RawStore;
+use super::translation::RawTranslation;
 use super::typed::{self, Overrides};
 use crate::id::{HostId, ProcessId, is_word};
 use crate::limits;
@@ -69,6 +71,10 @@ struct RawTopology {
     federation: RawFederation,
     #[serde(default)]
     failover: RawFailover,
+    #[serde(default)]
+    sso: RawSso,
+    #[serde(default)]
+    translation: RawTranslation,
     acme: Option<Spanned<RawAcme>>,
     dns: Option<Spanned<RawDns>>,
     email: Option<RawEmail>,
@@ -162,6 +168,7 @@ impl RawPosts {
                 limits::POST_ATTACHMENTS_MAX,
                 limits::WIDE_ATTACHMENTS_MAX,
             )?,
+            ..EngineSettings::default()
         })
     }
 }
@@ -354,8 +361,12 @@ impl Checker<'_> {
         };
         let first_gateway = raw.host.iter().flat_map(|host| &host.process).find_map(|process| process.http.as_ref());
         let first_gateway = first_gateway.map(|addr| format!("http://{}", addr.get_ref()));
+        let sso = raw.sso.check(source)?;
+        let is_sso_only = sso.as_ref().is_some_and(|sso| sso.is_only);
         Ok(Settings {
-            engine: raw.posts.engine_settings(source)?,
+            engine: EngineSettings { is_sso_only, ..raw.posts.engine_settings(source)? },
+            sso,
+            translation: raw.translation.check(source)?,
             federation: raw.federation.check(source, web.url.as_deref(), first_gateway)?,
             this_host: raw.this_host.as_ref().map(this_host).transpose()?,
             acme: raw.acme.as_ref().map(|table| RawAcme::check(table, source, web)).transpose()?,

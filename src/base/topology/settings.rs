@@ -14,6 +14,8 @@ use super::failover::Failover;
 use super::federation::FederationConfig;
 use super::media::MediaConfig;
 use super::model::{ProcessSpec, Topology};
+use super::sso::Sso;
+use super::translation::Translation;
 use crate::id::{HostId, ProcessId};
 
 /// The settings of a topology file beyond its [`Topology`].
@@ -30,6 +32,10 @@ pub struct Settings {
     pub email: Option<Email>,
     /// Whether a new account must confirm an e-mail address before it posts. It has no effect without `email`.
     pub confirms_email: bool,
+    /// The provider for single sign-on.
+    pub sso: Option<Sso>,
+    /// The server that translates posts.
+    pub translation: Option<Translation>,
     /// When and where alarms are sent.
     pub alerts: Alerts,
     /// Set if the site federates.
@@ -78,6 +84,8 @@ pub struct EngineSettings {
     pub post_chars: Option<usize>,
     /// The most attachments of a new post, if not the default.
     pub attachments: Option<usize>,
+    /// Whether members must join and log in through the provider for single sign-on.
+    pub is_sso_only: bool,
 }
 
 impl Settings {

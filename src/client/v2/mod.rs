@@ -23,8 +23,10 @@
 //!
 //! Check [`PostView::visibility`] before you show a post to anybody else.
 
+mod accounts;
 mod admin;
 mod apps;
+mod blocklists;
 mod bulk;
 mod cluster;
 mod commands;
@@ -42,7 +44,11 @@ mod waves;
 mod write;
 
 pub use crate::handle::Client;
+#[doc(hidden)]
+pub use accounts::NewAccount;
 pub use apps::InboxPage;
+#[doc(hidden)]
+pub use blocklists::DomainRules;
 pub use read::first_of;
 pub use read::{Account, PageOf, TimelinePage, TimelineRequest};
 pub use stream::Stream;
@@ -63,6 +69,7 @@ pub use gaggle_protocol::model::posts::post::{
 pub use gaggle_protocol::model::posts::preview::LinkPreview;
 pub use gaggle_protocol::model::posts::preview::first_link;
 pub use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
+pub use gaggle_protocol::model::posts::reply_policy::{ReplyBarrier, ReplyDefaults, ReplyPolicy};
 pub use gaggle_protocol::model::record::{Record, RecordKey, Value};
 pub use gaggle_protocol::model::requests::dated::Dated;
 pub use gaggle_protocol::model::requests::dated::DatedWrite;
@@ -85,7 +92,7 @@ pub use gaggle_protocol::wire::client::Written;
 
 // For the gateway.
 pub use gaggle_protocol::model::cluster::acme;
-pub use gaggle_protocol::model::media::site::{SitePictures, shortcode};
+pub use gaggle_protocol::model::media::site::{SitePictures, category as emoji_category, shortcode};
 pub use gaggle_protocol::model::record::{Stored, key_of, operator_id};
 pub use gaggle_protocol::model::requests::act::KEYED_PREFIX;
 pub use gaggle_protocol::model::requests::command::{
@@ -98,9 +105,9 @@ pub use gaggle_protocol::model::users::inbox::InboxState;
 pub use gaggle_protocol::model::users::preferences::Defaults;
 pub use gaggle_protocol::model::users::preferences::{Preferences, WebVisibility};
 pub use gaggle_protocol::model::users::wave;
-pub use gaggle_protocol::model::users::{auto_delete, sign_up_guards};
+pub use gaggle_protocol::model::users::{auto_delete, sign_up_guards, sso};
 pub use gaggle_protocol::model::{
-    consent, delivery as delivery_model, federation as federation_model, former, relay, remote, tagged,
+    blocklist, consent, delivery as delivery_model, federation as federation_model, former, relay, remote, tagged,
 };
 pub use gaggle_protocol::model::{requests::notification_filter, users::site_notice};
 pub use gaggle_protocol::reads;

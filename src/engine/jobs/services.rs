@@ -70,6 +70,11 @@ impl ServiceWatch {
         self.worked_at.max(self.idle_at)
     }
 
+    /// Whether the service has refused an attempt since the last success.
+    pub fn has_refusals(&self) -> bool {
+        self.streak.as_ref().is_some_and(|streak| streak.refusals > 0)
+    }
+
     /// Notes that nothing which has failed is still being tried. No success could end a fault then.
     pub fn on_idle(&mut self, now: Wall) {
         self.idle_at = Some(now);

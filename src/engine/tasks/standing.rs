@@ -1,5 +1,6 @@
 //! The jobs that follow from moderation.
 
+use crate::social::auth::devices;
 use crate::social::dates;
 use crate::social::federation::outgoing::rejections;
 use crate::social::moderation;
@@ -78,7 +79,7 @@ fn strike_letter(view: View<'_>, Strike { account, measure, text, mail, .. }: St
 }
 
 fn can_log_in(view: View<'_>, account: UserId) -> bool {
-    !moderation::is_disabled(view.rows, account) && !moderation::lock::is_locked(view.rows, account)
+    !devices::is_barred(view.rows, account) && !moderation::lock::is_locked(view.rows, account)
 }
 
 /// The block that has suspended a remote account, if that has follows here.

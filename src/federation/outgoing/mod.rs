@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 pub use actor::{ActorType, LocalActor, actor};
 use common::object;
 pub use common::{LocalEmoji, timestamp};
-pub use note::{LocalAttachment, LocalNote, LocalPoll, LocalTag, note, quote_authorization, replies_page, vote};
+pub use note::{LocalAttachment, LocalNote, LocalPoll, LocalTag, authorization, note, replies_page, vote};
 
 /// An activity. Empty `to` and `cc` are left out; set further properties such as `target` on the result.
 pub fn activity(kind: &str, id: &str, actor: &str, object: Value, to: &[String], cc: &[String]) -> Value {
@@ -28,10 +28,10 @@ pub fn activity(kind: &str, id: &str, actor: &str, object: Value, to: &[String],
     activity
 }
 
-/// A request to let the post `quoting` quote the post `quoted` (FEP-044f).
-pub fn quote_request(id: &str, actor: &str, quoting: Value, quoted: &str) -> Value {
-    let mut request = activity("QuoteRequest", id, actor, quoted.into(), &[], &[]);
-    request["instrument"] = quoting;
+/// A `QuoteRequest` (FEP-044f) or a `ReplyRequest`, which asks to let `post` quote `target` or reply to it.
+pub fn request(kind: &str, id: &str, actor: &str, post: Value, target: &str) -> Value {
+    let mut request = activity(kind, id, actor, target.into(), &[], &[]);
+    request["instrument"] = post;
     request
 }
 
@@ -72,6 +72,8 @@ pub fn with_context(document: Value) -> Value {
         "PropertyValue": "schema:PropertyValue",
         "QuoteAuthorization": "https://w3id.org/fep/044f#QuoteAuthorization",
         "QuoteRequest": "https://w3id.org/fep/044f#QuoteRequest",
+        "ReplyAuthorization": "gts:ReplyAuthorization",
+        "ReplyRequest": "gts:ReplyRequest",
         "_misskey_quote": "https://misskey-hub.net/ns#_misskey_quote",
         "alsoKnownAs": link("as:alsoKnownAs"),
         "approvedBy": link("gts:approvedBy"),
@@ -79,6 +81,7 @@ pub fn with_context(document: Value) -> Value {
         "automaticApproval": link("gts:automaticApproval"),
         "blurhash": "toot:blurhash",
         "canQuote": link("gts:canQuote"),
+        "canReply": link("gts:canReply"),
         "discoverable": "toot:discoverable",
         "featured": link("toot:featured"),
         "focalPoint": { "@id": "toot:focalPoint", "@container": "@list" },

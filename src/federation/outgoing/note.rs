@@ -1,4 +1,4 @@
-//! The documents of local posts, votes and quote authorizations.
+//! The documents of local posts, votes and authorizations.
 
 use serde_json::{Value, json};
 
@@ -50,6 +50,8 @@ pub struct LocalNote {
     pub quote_authorization: Option<String>,
     /// The actors and collections that may quote it. If empty, only its author may.
     pub can_quote: Vec<String>,
+    /// Those that may reply. If empty, it states no rule, and all its readers may.
+    pub can_reply: Vec<String>,
     /// The collection of its replies.
     pub replies: Option<String>,
     /// The approval of the author that it replies to, if that needs one.
@@ -136,6 +138,9 @@ pub fn note(note: &LocalNote) -> Value {
         "likes": { "type": "Collection", "totalItems": note.likes },
         "shares": { "type": "Collection", "totalItems": note.shares },
     });
+    if !note.can_reply.is_empty() {
+        document["interactionPolicy"]["canReply"] = json!({ "automaticApproval": note.can_reply });
+    }
     if let Some(poll) = &note.poll {
         let option = |(name, votes): &(String, u32)| json!({ "type": "Note", "name": name, "replies": { "type": "Collection", "totalItems": votes } });
         document[if poll.multiple { "anyOf" } else { "oneOf" }] = poll.options.iter().map(option).collect();
@@ -184,13 +189,13 @@ pub fn vote(id: &str, voter: &str, poll: &str, poll_author: &str, option: &str) 
     json!({ "id": id, "type": "Note", "attributedTo": voter, "to": [poll_author], "inReplyTo": poll, "name": option })
 }
 
-/// The proof that `author` lets the post `quoting` quote their post `quoted` (FEP-044f).
-pub fn quote_authorization(id: &str, author: &str, quoting: &str, quoted: &str) -> Value {
+/// A `QuoteAuthorization` (FEP-044f) or a `ReplyAuthorization`: the proof that `author` lets `post` refer to `target`.
+pub fn authorization(kind: &str, id: &str, author: &str, post: &str, target: &str) -> Value {
     json!({
         "id": id,
-        "type": "QuoteAuthorization",
+        "type": kind,
         "attributedTo": author,
-        "interactingObject": quoting,
-        "interactionTarget": quoted,
+        "interactingObject": post,
+        "interactionTarget": target,
     })
 }

@@ -82,6 +82,7 @@ fn full_note() -> LocalNote {
         poll: Some(LocalPoll { options, multiple: true, ends: Some(9), closed: Some(8), voters: 2 }),
         quote: Some(at("2")),
         quote_authorization: Some(at("stamp")),
+        can_reply: vec![at("followers")],
         can_quote: vec![],
         replies: Some(at("1/replies")),
         reply_authorization: Some(at("approval")),
@@ -154,7 +155,8 @@ fn the_context_defines_every_extension() {
         followers following endpoints sharedInbox preferredUsername publicKey owner publicKeyPem \
         first partOf next items likes shares";
     let context = with_context(json!({}));
-    let mut pending = vec![actor(&full_actor()), note(&full_note()), quote_authorization("a", "b", "c", "d")];
+    let mut pending =
+        vec![actor(&full_actor()), note(&full_note()), authorization("QuoteAuthorization", "a", "b", "c", "d")];
     while let Some(value) = pending.pop() {
         pending.extend(value.as_array().into_iter().flatten().cloned());
         for (name, value) in value.as_object().into_iter().flatten() {

@@ -101,6 +101,7 @@ fn reference(value: &Value) -> Result<Reference, ParseError> {
 fn kind(name: &str, value: &Value) -> Result<Option<Kind>, ParseError> {
     let object = || reference(value.all("object").next().ok_or(ParseError::Missing("object"))?);
     let id = || value.required("object");
+    let instrument = || reference(value.all("instrument").next().ok_or(ParseError::Missing("instrument"))?);
     Ok(Some(match name {
         "Create" => Kind::Create(object()?),
         "Update" => Kind::Update(object()?),
@@ -124,10 +125,8 @@ fn kind(name: &str, value: &Value) -> Result<Option<Kind>, ParseError> {
         "Add" => Kind::Add { object: id()?, target: value.required("target")? },
         "Remove" => Kind::Remove { object: id()?, target: value.required("target")? },
         "Move" => Kind::Move { object: id()?, target: value.required("target")? },
-        "QuoteRequest" => Kind::QuoteRequest {
-            object: id()?,
-            instrument: reference(value.all("instrument").next().ok_or(ParseError::Missing("instrument"))?)?,
-        },
+        "QuoteRequest" => Kind::QuoteRequest { object: id()?, instrument: instrument()? },
+        "ReplyRequest" => Kind::ReplyRequest { object: id()?, instrument: instrument()? },
         _ => return Ok(None),
     }))
 }

@@ -23,6 +23,11 @@ pub async fn store(operator: &Client, settings: &[Setting], by: Option<UserId>) 
         operator.require(gaggle_base::capability::DURATIONS).await?;
     }
 
+    // Its processes would still accept passwords and leavers.
+    if keys.iter().any(|key| key.starts_with("sso.")) {
+        operator.require(gaggle_base::capability::SINGLE_SIGN_ON).await?;
+    }
+
     let event = Event { by, ..Event::new("change_setting").detail(keys.join(", ")) };
     let write = |setting: &Setting| {
         Operation::set(Collection::ClusterSetting, RecordKey::Id(key_of(&setting.key)), Value::of(setting))

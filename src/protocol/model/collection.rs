@@ -415,6 +415,24 @@ collections! {
         /// What an id, a path or a token of that server is now, by its hash.
         Alias = 194,
     }
+    since 18 => {
+        /// The account of an identity at an OpenID provider, by the hash of that identity.
+        SsoAccount = 195,
+        /// What the site knows from the provider about the account with this id, and the token with which it asks again.
+        SsoMember = 196,
+        /// Staff have created the account with this id. The value says whether it is for a bot.
+        CreatedAccount = 197,
+        /// Who may reply to a post. Without a record, all its readers may.
+        ReplyPolicy = 198,
+        /// Who may reply to the owner's new posts.
+        ReplyDefaults = 199,
+        /// A subscription to a list of blocked domains, by the hash of its URL.
+        Blocklist = 200,
+        /// A row of such a list.
+        ListedBlock = 201,
+        /// The category of the emoji with this shortcode.
+        EmojiCategory = 202,
+    }
 }
 
 impl Serialize for Collection {

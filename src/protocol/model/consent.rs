@@ -56,18 +56,21 @@ pub struct Stamps {
     pub reply: Option<String>,
 }
 
-/// The response to a `QuoteRequest`.
+/// An author's response to a quote or a reply.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]
-pub struct QuoteDecision {
-    /// The URIs of the request and of the two posts.
+pub struct Decision {
+    /// The URIs of the request and of the two posts. A reply that came without a request is its own.
     #[n(0)]
     pub request: String,
     #[n(1)]
-    pub quoting: String,
+    pub post: String,
     #[n(2)]
-    pub quoted: String,
+    pub target: String,
     /// The URI of the stamp; `None` rejects the request.
     #[n(3)]
     pub stamp: Option<String>,
+    /// `Some(true)` for a reply. Since cluster version 18.
+    #[n(4)]
+    pub is_reply: Option<bool>,
 }

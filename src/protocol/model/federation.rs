@@ -5,7 +5,7 @@
 use minicbor::{Decode, Encode};
 
 use super::activity_id::Purpose;
-use super::consent::{Interaction, QuoteDecision};
+use super::consent::{Decision, Interaction};
 use super::former::{self, Takeover};
 use super::key::key_of;
 use super::posts::poll::Poll;
@@ -140,6 +140,19 @@ pub struct DomainRule {
 }
 
 impl DomainRule {
+    /// A rule with no further measures and no comments.
+    pub fn new(domain: String, severity: Severity) -> Self {
+        Self {
+            domain,
+            severity,
+            rejects_media: false,
+            rejects_reports: false,
+            public_comment: String::new(),
+            private_comment: String::new(),
+            is_obfuscated: None,
+        }
+    }
+
     /// The names whose rules cover `host` or `host:port`, the nearest first.
     pub fn covering(domain: &str) -> impl Iterator<Item = &str> {
         let host = domain.rsplit_once(':').filter(|_| !domain.ends_with(']')).map_or(domain, |(host, _)| host);
@@ -396,7 +409,7 @@ impl Outgoing {
 
     /// The key of its record, if that follows from no entry. Keys start with a timestamp, which orders the outbox.
     pub fn own_key(&self) -> Option<UserId> {
-        matches!(self.activity, Activity::PollCounts(_) | Activity::QuoteDecision(_)).then(|| {
+        matches!(self.activity, Activity::PollCounts(_) | Activity::Decision(_)).then(|| {
             let mut key = key_of(super::tagged::encode(&self.activity));
             key.0[..8].copy_from_slice(&Hlc::at(self.written).0.to_be_bytes());
             key
@@ -453,7 +466,7 @@ pub enum Activity {
     #[n(15)]
     QuoteRequest(#[n(0)] PostId),
     #[n(16)]
-    QuoteDecision(#[n(0)] Box<QuoteDecision>),
+    Decision(#[n(0)] Box<Decision>),
     /// Deletes the stamp of this quote.
     #[n(17)]
     RevokeQuote(#[n(0)] PostId),

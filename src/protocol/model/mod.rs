@@ -4,6 +4,7 @@
 //! fields ([`tagged`]).
 
 pub mod activity_id;
+pub mod blocklist;
 pub mod cluster;
 pub mod collection;
 pub mod consent;

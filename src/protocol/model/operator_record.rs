@@ -2,6 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
+use super::blocklist::{Blocklist, ListedBlock};
 use super::cluster::alert::Incident;
 use super::cluster::{acme, host};
 use super::collection::Collection;
@@ -9,8 +10,8 @@ use super::delivery::{DeferredPart, DeliveryRetry};
 use super::federation::{DomainRule, FederationSite, ServerStatus};
 use super::job;
 use super::relay::Relay;
-use super::users::access;
 use super::users::sign_up_guards::{EmailBlock, IpBlock};
+use super::users::{access, sso};
 use gaggle_base::topology::shared::Setting;
 
 /// The value type of a collection of the cluster's own records.
@@ -113,4 +114,16 @@ impl OperatorRecord for IpBlock {
 
 impl OperatorRecord for EmailBlock {
     const COLLECTION: Collection = Collection::EmailBlock;
+}
+
+impl OperatorRecord for sso::Member {
+    const COLLECTION: Collection = Collection::SsoMember;
+}
+
+impl OperatorRecord for Blocklist {
+    const COLLECTION: Collection = Collection::Blocklist;
+}
+
+impl OperatorRecord for ListedBlock {
+    const COLLECTION: Collection = Collection::ListedBlock;
 }

@@ -17,6 +17,7 @@ use super::posts::post::PostId;
 use super::posts::post::Visibility;
 use super::posts::preview::LinkPreview;
 use super::tagged::{self, positional};
+use super::users::bulk::{BulkAction, Measure};
 use super::users::preferences::WebVisibility;
 use crate::model::media::attachment;
 use gaggle_base::convert::join;
@@ -215,6 +216,12 @@ impl Record {
             }
             (Value::Typed(_), Collection::RemoteTally) => {
                 self.value.get().is_some_and(|tally: super::remote::RemoteTally| tally.ends.is_some())
+            }
+            (Value::Typed(_), Collection::ScheduledPost) => {
+                self.value.get().is_some_and(|scheduled: ScheduledPost| scheduled.post.reply_policy.is_some())
+            }
+            (Value::Typed(_), Collection::BulkAction) => {
+                self.value.get().is_some_and(|action: BulkAction| action.order.measure == Measure::Disable)
             }
             (_, _) => false,
         }

@@ -44,7 +44,9 @@ pub fn plan(facts: &mut dyn Facts, id: &RequestId, action: &Action) -> Result<Pl
         }
         Action::Publish(draft) => posts::publish(facts, &mut plan, draft)?,
         Action::Schedule(draft, at) => posts::schedule(facts, &mut plan, draft, *at)?,
-        Action::Edit(revision, media, policy) => posts::edit(facts, &mut plan, revision, media, *policy)?,
+        Action::Edit(revision, media, quotes, replies) => {
+            posts::edit(facts, &mut plan, revision, media, *quotes, *replies)?;
+        }
         Action::Vote(post, scope, choices) => {
             let target = posts::returned(facts, &mut plan, post, *scope)?;
             plan.push(posts::vote(target, choices)?, Condition::UnlessDone);

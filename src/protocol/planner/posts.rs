@@ -8,6 +8,7 @@ use crate::model::media::attachment::Attachment;
 use crate::model::media::files::MediaId;
 use crate::model::posts::post::{Audience, Change, Extent, NewPost, PostId, Revision};
 use crate::model::posts::quote::QuotePolicy;
+use crate::model::posts::reply_policy::{ReplyDefaults, ReplyPolicy};
 use crate::model::record::{RecordKey, Value, key_of};
 use crate::model::requests::command::{Draft, MediaChoice, PostRef};
 use crate::model::requests::operation::Operation;
@@ -83,6 +84,8 @@ fn fix_audience(facts: &mut dyn Facts, post: &mut NewPost, [parent, quoted]: Sou
 
     let policy = post.quote_policy.or(settings::preferences(facts)?.quote_policy).unwrap_or_default();
     post.quote_policy = Some(policy).filter(|_| !visibility.is_restricted());
+    let defaults = facts.record(Collection::ReplyDefaults, RecordKey::Own)?.get::<ReplyDefaults>();
+    post.reply_policy = post.reply_policy.or(defaults.and_then(|defaults| defaults.of(visibility).limit()));
     Ok(())
 }
 
@@ -91,7 +94,8 @@ pub(super) fn edit(
     plan: &mut Plan,
     revision: &Revision,
     media: &[MediaChoice],
-    policy: Option<QuotePolicy>,
+    quotes: Option<QuotePolicy>,
+    replies: Option<ReplyPolicy>,
 ) -> Result<(), Refusal> {
     let target = returned(facts, plan, &PostRef::Permanent(revision.post.clone()), Scope::All)?;
     let mut revision = revision.clone();
@@ -101,7 +105,11 @@ pub(super) fn edit(
     // An edit of a post without attachments is stored in the format that all releases read.
     revision.change.attachments = Some(attachments).filter(|now| !now.is_empty() || !target.attachments.is_empty());
     plan.push(Operation::Revision(revision), Condition::Always);
-    if let Some(policy) = policy {
+    if let Some(policy) = replies {
+        let op = Operation::set_post(Collection::ReplyPolicy, target.id.clone(), Value::of(&policy));
+        plan.push(op, Condition::Always);
+    }
+    if let Some(policy) = quotes {
         plan.push(Operation::set_post(Collection::QuotePolicy, target.id, Value::of(&policy)), Condition::Always);
     }
     end_used_uploads(facts, plan)

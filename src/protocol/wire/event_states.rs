@@ -25,6 +25,12 @@ pub enum OutsideService {
     /// Alerts by e-mail to the admin with this name.
     #[n(5)]
     AlertMail(#[n(0)] String),
+    /// The OpenID provider.
+    #[n(6)]
+    SingleSignOn,
+    /// The server that translates posts.
+    #[n(7)]
+    Translation,
 }
 
 impl fmt::Display for OutsideService {
@@ -36,6 +42,8 @@ impl fmt::Display for OutsideService {
             Self::Webhook => out.write_str("the webhook for alerts"),
             Self::Ping => out.write_str("the ping for alerts"),
             Self::AlertMail(name) => write!(out, "the e-mail to @{name} for alerts"),
+            Self::SingleSignOn => out.write_str("single sign-on"),
+            Self::Translation => out.write_str("translation"),
         }
     }
 }

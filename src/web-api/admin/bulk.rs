@@ -175,6 +175,9 @@ async fn create(
     if filter.is_pending() != (params.r#type == Measure::Reject) {
         return Err(ApiError::invalid("The type reject needs status=pending, and is the only one for that status"));
     }
+    if params.r#type == Measure::Disable {
+        staff.caller.require(gaggle_base::capability::BULK_DISABLE).await?;
+    }
     let id = key_of(staff.caller.random()?);
     let operator = staff.operator();
     // The filter of a retry may no longer match.

@@ -1,6 +1,7 @@
 //! The rules for other servers: Mastodon's domain blocks and allows, and block lists in CSV.
 //!
-//! A domain has at most one rule, so it cannot be both blocked and allowed.
+//! A domain has at most one rule, so it cannot be both blocked and allowed. The rules that subscribed lists cause are
+//! shown with those of admins, and a change of one makes it the admins' own.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,9 @@ use serde_json::{Value as Json, json};
 
 use crate::common::paging::{PageParams, PageSize, with_links};
 use gaggle_base::id::UserId;
+use gaggle_base::time::Hlc;
 use gaggle_base::{convert, limits};
+use gaggle_client::v2::blocklist::CausedRule;
 use gaggle_client::v2::federation_model::{DomainRule, Severity};
 use gaggle_client::v2::{Collection, Operation, RecordKey, Stored, Value, key_of, tagged};
 use gaggle_federation::discovery::parse_domain;
@@ -106,39 +109,61 @@ fn entity(Stored { key, written, value: rule }: &Stored<DomainRule>) -> Json {
     })
 }
 
-/// All rules by their keys.
+/// The rules that admins have made, by their keys.
 async fn rules(staff: &Staff) -> ApiResult<BTreeMap<UserId, Stored<DomainRule>>> {
     Ok(staff.operator().records().await?.into_iter().map(|rule| (rule.key, rule)).collect())
 }
 
-async fn find(staff: &Staff, id: &str, kind: Kind) -> ApiResult<Stored<DomainRule>> {
-    let is_wanted = |rule: &Stored<DomainRule>| ids::of_user(rule.key) == id && Kind::of(&rule.value) == kind;
-    rules(staff).await?.into_values().find(is_wanted).ok_or_else(ApiError::not_found)
+/// A rule in effect, and the URLs of the lists that cause it.
+struct Shown {
+    rule: Stored<DomainRule>,
+    lists: Vec<String>,
+}
+
+impl Shown {
+    fn entity(&self) -> Json {
+        let mut entity = entity(&self.rule);
+        if !self.lists.is_empty() {
+            entity["blocklists"] = self.lists.clone().into();
+        }
+        entity
+    }
+}
+
+/// The rules of a kind that are in effect.
+async fn shown(staff: &Staff, kind: Kind) -> ApiResult<Vec<Shown>> {
+    let mut all = Vec::from_iter(rules(staff).await?.into_values().map(|rule| Shown { rule, lists: Vec::new() }));
+    if !staff.operator().blocklists().await?.is_empty() {
+        let caused = staff.operator().domain_rules(None).await?;
+        // Pages need a timestamp of its own for each rule, which no fetch changes.
+        let listed = caused.in_effect.iter().filter_map(|(domain, CausedRule { rule, lists })| {
+            let key = key_of(domain);
+            let since = caused.list(*lists.first()?)?.value.subscribed;
+            let written = Hlc(Hlc::at(since).0.saturating_sub(u64::from(u32::from_be_bytes(*key.0.first_chunk()?))));
+            let lists = caused.sources(domain).into_iter().map(str::to_owned).collect();
+            Some(Shown { rule: Stored { key, written, value: rule.clone() }, lists })
+        });
+        all.extend(listed);
+    }
+    all.retain(|shown| Kind::of(&shown.rule.value) == kind);
+    Ok(all)
+}
+
+async fn find(staff: &Staff, id: &str, kind: Kind) -> ApiResult<Shown> {
+    let mut all = shown(staff, kind).await?.into_iter();
+    all.find(|shown| ids::of_user(shown.rule.key) == id).ok_or_else(ApiError::not_found)
 }
 
 async fn list(Admin(staff): Admin, uri: Uri, Params(params): Params<PageParams>, kind: Kind) -> ApiResult {
     let page = params.page(PAGE);
-    let all = rules(&staff).await?;
-    let dated = all.values().filter(|rule| Kind::of(&rule.value) == kind).map(|rule| (rule.written, rule));
-    let found = page.range().select(dated.collect(), |rule| Some(entity(rule)));
+    let dated = shown(&staff, kind).await?.into_iter().map(|shown| (shown.rule.written, shown));
+    let found = page.range().select(dated.collect(), |shown| Some(shown.entity()));
     let entities: Vec<&Json> = found.iter().map(|(_, entity)| entity).collect();
     Ok(with_links(json(&entities)?, &staff.caller, &uri, page.links(&found)))
 }
 
 async fn show(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
-    json(&entity(&find(&staff, &id, kind).await?))
-}
-
-fn new_rule(domain: String, severity: Severity) -> DomainRule {
-    DomainRule {
-        domain,
-        severity,
-        rejects_media: false,
-        rejects_reports: false,
-        public_comment: Default::default(),
-        private_comment: Default::default(),
-        is_obfuscated: None,
-    }
+    json(&find(&staff, &id, kind).await?.entity())
 }
 
 fn set(domain: &str, value: Value) -> Operation {
@@ -146,7 +171,7 @@ fn set(domain: &str, value: Value) -> Operation {
 }
 
 /// Makes this gateway apply a change at once. The others read it within seconds.
-async fn reload(staff: &Staff) -> ApiResult<()> {
+pub(super) async fn reload(staff: &Staff) -> ApiResult<()> {
     if let Some(federation) = &staff.caller.gateway.federation {
         federation.reload(&staff.operator()).await?;
     }
@@ -164,7 +189,7 @@ async fn write(staff: &Staff, verb: &str, rule: &DomainRule, value: Value) -> Ap
 /// Stores a rule, and responds with it.
 async fn save(staff: &Staff, verb: &str, rule: &DomainRule) -> ApiResult {
     write(staff, verb, rule, Value::of(rule)).await?;
-    json(&entity(&find(staff, &ids::of_user(key_of(&rule.domain)), Kind::of(rule)).await?))
+    json(&find(staff, &ids::of_user(key_of(&rule.domain)), Kind::of(rule)).await?.entity())
 }
 
 fn check_count(count: usize) -> ApiResult<()> {
@@ -238,21 +263,25 @@ async fn create(staff: &Staff, rule: DomainRule) -> ApiResult {
 }
 
 async fn block(Admin(staff): Admin, Params((domain, params)): Params<(DomainParams, BlockParams)>) -> ApiResult {
-    create(&staff, params.apply(new_rule(domain.domain(&staff)?, Severity::Silence))?).await
+    create(&staff, params.apply(DomainRule::new(domain.domain(&staff)?, Severity::Silence))?).await
 }
 
 async fn allow(Admin(staff): Admin, Params(domain): Params<DomainParams>) -> ApiResult {
-    create(&staff, new_rule(domain.domain(&staff)?, Severity::Allow)).await
+    create(&staff, DomainRule::new(domain.domain(&staff)?, Severity::Allow)).await
 }
 
 async fn update(Admin(staff): Admin, Path(id): Path<String>, Params(params): Params<BlockParams>) -> ApiResult {
     let known = find(&staff, &id, Kind::Block).await?;
-    let rule = params.apply(known.value.clone())?;
-    if rule == known.value { json(&entity(&known)) } else { save(&staff, "update", &rule).await }
+    let rule = params.apply(known.rule.value.clone())?;
+    if rule == known.rule.value { json(&known.entity()) } else { save(&staff, "update", &rule).await }
 }
 
 async fn destroy(Admin(staff): Admin, Path(id): Path<String>, kind: Kind) -> ApiResult {
-    write(&staff, "delete", &find(&staff, &id, kind).await?.value, Value::Off).await?;
+    let Shown { rule, lists } = find(&staff, &id, kind).await?;
+    if let Some(list) = lists.first() {
+        return Err(ApiError::invalid(format!("This block comes from {list}. Allow the domain, or unsubscribe")));
+    }
+    write(&staff, "delete", &rule.value, Value::Off).await?;
     Ok(empty_object())
 }
 
@@ -267,7 +296,8 @@ async fn export(Admin(staff): Admin) -> ApiResult {
             obfuscate: rule.is_obfuscated.is_some(),
         })
     };
-    let mut rows: Vec<DomainBlock> = rules(&staff).await?.into_values().filter_map(row).collect();
+    let mut rows: Vec<DomainBlock> =
+        shown(&staff, Kind::Block).await?.into_iter().filter_map(|shown| row(shown.rule)).collect();
     rows.sort_by(|a, b| a.domain.cmp(&b.domain));
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8"),

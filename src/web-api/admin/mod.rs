@@ -6,6 +6,7 @@
 mod account_filter;
 mod accounts;
 mod appeals;
+mod blocklists;
 mod bulk;
 mod config;
 mod domains;
@@ -28,6 +29,7 @@ use gaggle_web::server::api_routes::ApiRoutes;
 pub(super) fn routes() -> ApiRoutes {
     ApiRoutes::new()
         .merge(accounts::routes())
+        .merge(blocklists::routes())
         .merge(bulk::routes())
         .merge(appeals::routes())
         .merge(config::routes())

@@ -189,6 +189,7 @@ async fn enable(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResul
     if profile.disabled.is_some() || may_be_disabled {
         let event = Event::new("enable_account").account(profile.user);
         staff.act(event, set(Collection::Disabled, profile, Value::Off)).await?;
+        gaggle_web::sso::resume(&staff.operator(), profile.user).await?;
     }
     respond(&staff, &find_account(&staff, &id).await?).await
 }

@@ -52,6 +52,7 @@ pub(super) fn routes() -> ApiRoutes {
         .put("/api/gaggle/admin/pictures/emoji/{name}", Scope("admin:write"), set_emoji)
         .without_body_limit()
         .delete("/api/gaggle/admin/pictures/emoji/{name}", Scope("admin:write"), remove_emoji)
+        .put("/api/gaggle/admin/emoji_categories", Scope("admin:write"), sort_emoji)
         .post("/api/gaggle/admin/announcements", Scope("admin:write"), announce)
         .put("/api/gaggle/admin/announcements/{id}", Scope("admin:write"), edit_announcement)
         .delete("/api/gaggle/admin/announcements/{id}", Scope("admin:write"), delete_announcement)
@@ -185,6 +186,21 @@ async fn set_emoji(Admin(staff): Admin, Path(name): Path<String>, request: Reque
     let place = emoji_place(&name)?;
     let value = picture(&staff, request, Purpose::Emoji).await?;
     set(&staff, Event::new("add_emoji").detail(&name), place, value).await
+}
+
+#[derive(Deserialize)]
+struct CategoryParams {
+    shortcodes: Vec<String>,
+    /// Without one, the emoji are in no category.
+    category: Option<String>,
+}
+
+async fn sort_emoji(Admin(staff): Admin, Params(params): Params<CategoryParams>) -> ApiResult {
+    let names = params.shortcodes.iter().map(|name| shortcode(name)).collect::<Result<Vec<_>, _>>();
+    let category = params.category.unwrap_or_default();
+    staff.operator().sort_emoji(&names.map_err(ApiError::invalid)?, &category, Some(staff.user)).await?;
+    staff.caller.gateway.forget_site().await;
+    Ok(empty_object())
 }
 
 async fn remove_emoji(Admin(staff): Admin, Path(name): Path<String>) -> ApiResult {

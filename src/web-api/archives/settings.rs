@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::feeds::filters;
 use crate::graph::severed;
+use crate::posts::reply_limits;
 use gaggle_base::limits;
 use gaggle_client::v2::personal::Note;
 use gaggle_client::v2::{Client, Collection, Query, RecordKey, Related, reads};
@@ -28,8 +29,10 @@ pub(super) async fn documents(caller: &Caller) -> ApiResult<Vec<(&'static str, V
         "notes": notes(client).await?,
         "severed": severed::entities(client).await?,
     });
+    let mut preferences = own_account(me, &caller.base, &*caller.gateway.site().await)["source"].take();
+    preferences["interaction_policies"] = reply_limits::entity(reply_limits::defaults(client).await?);
     Ok(vec![
-        ("preferences.json", own_account(me, &caller.base, &*caller.gateway.site().await)["source"].take()),
+        ("preferences.json", preferences),
         ("filters.json", filters::entities(caller).await?),
         ("hashtags.json", hashtags),
         ("relationships.json", relationships),

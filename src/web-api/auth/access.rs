@@ -1,6 +1,8 @@
 //! A user's password and devices, and account deletion. Mastodon has no API for these, so the web UI has its own routes.
 //! Only a browser session may use them: an app with write access must not be able to take over the account.
 
+use std::time::Duration;
+
 use axum::extract::Path;
 use axum::http::StatusCode;
 use serde::Deserialize;
@@ -21,7 +23,11 @@ use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, Member};
 use gaggle_web::server::passwords::check_length;
 use gaggle_web::server::staff::Event;
-use gaggle_web::token::Token;
+use gaggle_web::sso;
+use gaggle_web::token::{Token, code_of};
+
+/// How long a login code is valid.
+const CODE_LIFETIME: Duration = Duration::from_mins(10);
 
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
@@ -29,6 +35,8 @@ pub(crate) fn routes() -> ApiRoutes {
         .delete("/api/gaggle/access/{id}", Scope("write"), revoke)
         .delete("/api/gaggle/account", Scope("write"), delete_account)
         .post("/api/gaggle/password", Scope("write"), set_password)
+        .post("/api/gaggle/access/code", Scope("write"), offer_code)
+        .post("/api/gaggle/sso/link", Scope("write"), link_identity)
 }
 
 #[derive(Deserialize)]
@@ -61,7 +69,7 @@ async fn read(caller: Caller) -> ApiResult {
         Some(email) => mail::is_unsent(&caller.gateway.client(), caller.me()?.user, &email.address).await?,
         None => false,
     };
-    json(&json!({
+    let mut access = json!({
         "email_failed": is_unsent,
         "password": has_password,
         "devices": devices.collect::<Vec<_>>(),
@@ -69,7 +77,27 @@ async fn read(caller: Caller) -> ApiResult {
         "email": email.map(|email| json!({"address": email.address, "confirmed": email.confirmation.is_none()})),
         "new_email": new_email.map(|email| email.address),
         "can_send_email": caller.gateway.settings.email.is_some(),
-    }))
+    });
+    if caller.gateway.settings.sso.is_some() {
+        let is_confirmed = sso::is_confirmed(&caller).await?;
+        access["sso"] = json!({"linked": is_confirmed.is_some(), "confirmed": is_confirmed == Some(true)});
+    }
+    json(&access)
+}
+
+/// Creates a code for `gaggle login --code`, as `gaggle device add` does.
+async fn offer_code(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &params).await?;
+    let code = code_of(caller.random()?)?;
+    let op = Operation::offer_code(&code, caller.client.time_in(CODE_LIFETIME)).map_err(ApiError::internal)?;
+    caller.client.write(op).await?;
+    json(&json!({"code": code}))
+}
+
+/// Begins to link the account to an identity at the provider for single sign-on.
+async fn link_identity(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
+    check_current(&caller, session_token(&caller)?, &params).await?;
+    Box::pin(sso::begin_link(&caller)).await
 }
 
 async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiResult {
@@ -91,14 +119,23 @@ async fn set_password(caller: Caller, Params(params): Params<Passwords>) -> ApiR
     Ok(empty_object())
 }
 
-/// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account.
+/// Requires the current password, if there is one, so that a stolen phone is not enough to take over the account. A member of
+/// single sign-on can log in at the provider again instead, and must if there is no password.
 pub(crate) async fn check_current(caller: &Caller, token: &Token, params: &Passwords) -> ApiResult<()> {
+    let is_confirmed = sso::is_confirmed(caller).await?;
+    if is_confirmed == Some(true) {
+        return Ok(());
+    }
     caller.gateway.rate_limits.new_password(token.key())?;
     if let Some(typed) = &params.current_password {
         Box::pin(gaggle_web::oauth::former::rehash(&caller.gateway, caller.principal, &caller.me()?.name, typed))
             .await?;
     }
     let current = caller.client.own_text(Collection::Password).await?;
+    if is_confirmed.is_some() && (current.is_empty() || params.current_password.is_none()) {
+        let message = "Confirm that it is you first: log in with single sign-on again, from the settings of the web UI";
+        return Err(ApiError::unprocessable(message).with_reason("needs-confirmation"));
+    }
     if current.is_empty() {
         return Ok(());
     }

@@ -1,8 +1,9 @@
-//! How staff let people in: invites, the approval of sign-ups, and reset links.
+//! How staff let people in: invites, new accounts, the approval of sign-ups, and reset links.
 
 use std::time::Duration;
 
 use axum::extract::Path;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -14,12 +15,12 @@ use gaggle_base::time::Hlc;
 use gaggle_base::topology::Registration;
 use gaggle_client::v2::access::{InviteTerms, SignUp};
 use gaggle_client::v2::admin_model::AccountView;
-use gaggle_client::v2::{Collection, Operation, Profile, RecordKey, Stored, Value, reads};
+use gaggle_client::v2::{Collection, NewAccount, Operation, Profile, RecordKey, Stored, Value, reads};
 use gaggle_web::entities::account::handle;
 use gaggle_web::entities::admin;
 use gaggle_web::entities::dates::time;
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::oauth::{mail, sign_ups};
+use gaggle_web::oauth::{address_list, mail, sign_ups};
 use gaggle_web::params::Params;
 use gaggle_web::response::{empty_object, json};
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
@@ -28,10 +29,13 @@ use gaggle_web::server::staff::{Admin, Event, Moderator, Staff};
 use gaggle_web::token::code_of;
 
 const NOTE_CHARS_MAX: usize = 100;
+/// The invites of a list that are queued at a time, so that they share their syncs.
+const QUEUED_AT_ONCE: usize = 32;
 const RESET_LINK_LIFETIME: Duration = Duration::from_hours(7 * 24);
 
 pub(crate) fn routes() -> ApiRoutes {
     ApiRoutes::new()
+        .post("/api/gaggle/admin/accounts", Scope("admin:write:accounts"), create_account)
         .post("/api/gaggle/admin/accounts/{id}/reset_link", Scope("admin:write:accounts"), reset_link)
         .put("/api/gaggle/admin/approval", Scope("admin:write:accounts"), set_approval)
         .get("/api/gaggle/admin/invites", Scope("admin:read:accounts"), list)
@@ -47,6 +51,9 @@ fn site_url(caller: &Caller) -> &str {
 }
 
 fn check_not_closed(staff: &Staff) -> ApiResult<()> {
+    if staff.caller.gateway.settings.engine.is_sso_only {
+        return Err(ApiError::unprocessable("New members join this server with single sign-on."));
+    }
     if staff.caller.gateway.topology.registration != Registration::Closed {
         return Ok(());
     }
@@ -75,7 +82,7 @@ struct InviteParams {
     days: Option<u64>,
     max_uses: Option<u32>,
     note: Option<String>,
-    /// Send the link to this address instead of returning it.
+    /// Send a link to each address of this list instead of returning one.
     email: Option<String>,
 }
 
@@ -98,9 +105,12 @@ async fn create(Moderator(staff): Moderator, Params(params): Params<InviteParams
     }
     let caller = &staff.caller;
     let operator = staff.operator();
-    if let Some(address) = &params.email {
-        mail::enqueue_invite(&staff, mail::read_address(address)?, days).await?;
-        return Ok(empty_object());
+    if let Some(list) = &params.email {
+        let addresses = address_list::parse(list).map_err(ApiError::invalid)?;
+        let queued = stream::iter(addresses).map(|address| mail::enqueue_invite(&staff, address, days));
+        let count =
+            queued.buffer_unordered(QUEUED_AT_ONCE).try_fold(0, |count, ()| std::future::ready(Ok(count + 1))).await?;
+        return json(&json!({"queued": count}));
     }
     let code = code_of(caller.random()?)?;
     let until = operator.time_in(Duration::from_hours(24 * days));
@@ -159,6 +169,43 @@ async fn reject(Moderator(staff): Moderator, Path(id): Path<String>) -> ApiResul
     let sign_up = sign_ups::find(&staff.caller.gateway, &id).await?;
     sign_ups::reject(&staff, &sign_up).await?;
     json(&applicant(&staff.caller, &sign_up).await)
+}
+
+#[derive(Deserialize)]
+struct AccountParams {
+    username: String,
+    email: Option<String>,
+    bot: Option<bool>,
+}
+
+/// Creates an account and returns its login link, as `gaggle admin create` does.
+async fn create_account(Admin(staff): Admin, Params(params): Params<AccountParams>) -> ApiResult {
+    let caller = &staff.caller;
+    let operator = staff.operator();
+    session_token(caller)?;
+    let account = NewAccount {
+        name: params.username.trim().trim_start_matches('@').parse().map_err(ApiError::invalid)?,
+        email: params.email.as_deref().map(mail::read_address).transpose()?,
+        is_bot: params.bot == Some(true),
+        by: Some(staff.user),
+        code: code_of(caller.random()?)?,
+        until: operator.time_in(RESET_LINK_LIFETIME),
+    };
+    let user = operator.create_account(&account).await?;
+
+    let NewAccount { name, code, until, .. } = &account;
+    let is_mailed = account.gets_welcome(&caller.gateway.settings);
+    if is_mailed {
+        operator.enqueue(mail::welcome(user, name.as_str(), site_url(caller), operator.time())).await?;
+    }
+    caller.gateway.forget(name.as_str());
+    json(&json!({
+        "id": gaggle_web::ids::of_user(user),
+        "username": name,
+        "url": format!("{}/login?username={name}&code={code}", site_url(caller)),
+        "expires_at": time(Hlc::at(*until)),
+        "mailed": is_mailed,
+    }))
 }
 
 /// Revokes all credentials of an account and returns a login link, as `gaggle invite --back` does.

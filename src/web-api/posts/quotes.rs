@@ -8,6 +8,7 @@ use crate::common::commands::post_ref;
 use crate::common::paging::PageParams;
 use crate::common::posts::{at, find, status_response, timeline_response};
 use crate::common::writes::toggle;
+use crate::posts::reply_limits::ReplyParams;
 use gaggle_client::v2::{Collection, Operation, PostRef, PostView, QuotePolicy, Timeline, Value};
 use gaggle_client::v2::{Omitted, PostSelection};
 use gaggle_web::error::{ApiError, ApiResult};
@@ -62,12 +63,22 @@ async fn updated(caller: &Caller, post: &PostView) -> ApiResult {
     status_response(caller, &at(&caller.client, post.details.created).await?.ok_or_else(ApiError::not_found)?).await
 }
 
-async fn change_policy(User(caller): User, Path(id): Path<String>, Params(params): Params<QuoteParams>) -> ApiResult {
+/// Changes who may quote a post or reply to it, without an edit.
+async fn change_policy(
+    User(caller): User,
+    Path(id): Path<String>,
+    Params((quotes, replies)): Params<(QuoteParams, ReplyParams)>,
+) -> ApiResult {
     let post = own(&caller, &id).await?;
-    params.quote_approval_policy.ok_or_else(|| ApiError::unprocessable("quote_approval_policy is missing"))?;
-    if let Some(policy) = params.changed_policy(&post) {
-        caller.client.write(Operation::set_post(Collection::QuotePolicy, post.post_id(), Value::of(&policy))).await?;
+    if quotes.quote_approval_policy.is_none() && !replies.is_given() {
+        return Err(ApiError::unprocessable("quote_approval_policy is missing"));
     }
+    let changes = [
+        quotes.changed_policy(&post).map(|policy| (Collection::QuotePolicy, Value::of(&policy))),
+        replies.changed(&caller, &post).await?.map(|policy| (Collection::ReplyPolicy, Value::of(&policy))),
+    ];
+    let ops = changes.into_iter().flatten().map(|(of, value)| Operation::set_post(of, post.post_id(), value));
+    caller.client.write_in_batches(ops.collect()).await?;
     updated(&caller, &post).await
 }
 

@@ -19,6 +19,7 @@ use gaggle_engine::jobs::ScheduledPost;
 use gaggle_web::entities::account::default_visibility;
 use gaggle_web::entities::attachment::attachment;
 use gaggle_web::entities::dates::wall_time;
+use gaggle_web::entities::interaction_policy;
 use gaggle_web::error::{ApiError, ApiResult};
 use gaggle_web::ids;
 use gaggle_web::params::Params;
@@ -95,6 +96,7 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
 
     // Only a reply to a restricted post leaves its visibility open, and its parent may be gone.
     let narrowest_default = if post.reply_to.is_some() { Visibility::Direct } else { default_visibility(caller.me()?) };
+    let visibility = post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(narrowest_default);
 
     let options = post.presentation.as_deref().cloned().unwrap_or_default();
     let is_only_media = !value.media.is_empty() && post.text.as_str().trim().is_empty();
@@ -112,10 +114,11 @@ async fn entity(caller: &Caller, Stored { created, value, .. }: &Stored) -> ApiR
             "media_ids": Some(value.media.iter().map(ToString::to_string).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()),
             "sensitive": options.sensitive,
             "spoiler_text": options.warning,
-            "visibility": post.visibility.or(parent.as_ref().map(PostView::visibility)).unwrap_or(narrowest_default),
+            "visibility": visibility,
             "in_reply_to_id": parent.map(|parent| ids::of_timestamp(parent.details.created)),
             "quoted_status_id": quoted.map(|quoted| ids::of_timestamp(quoted.details.created)),
             "quote_approval_policy": post.quote_policy,
+            "interaction_policy": post.reply_policy.map(|policy| interaction_policy::of_new(policy, visibility)),
             "language": options.language,
             "local_only": is_local_only.then_some(true),
             "members_only": is_for_members.then_some(true),

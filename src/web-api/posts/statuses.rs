@@ -15,6 +15,7 @@ use crate::common::formats;
 use crate::common::posts::{find, lookup, status_response, statuses_response};
 use crate::posts::polls::PollParams;
 use crate::posts::quotes::QuoteParams;
+use crate::posts::reply_limits::ReplyParams;
 use crate::posts::scheduled::{self, ScheduleParams};
 use gaggle_base::convert::folded_handle;
 use gaggle_base::error::ErrorCode;
@@ -113,7 +114,7 @@ async fn history(caller: Caller, Path(id): Path<String>) -> ApiResult {
     json(&versions.collect::<Vec<_>>())
 }
 
-type AllParams = (StatusParams, AttachmentParams, PollParams, QuoteParams);
+type AllParams = (StatusParams, AttachmentParams, PollParams, (QuoteParams, ReplyParams));
 type NewParams = (AllParams, ScheduleParams);
 
 /// The parameters of a new or edited post.
@@ -286,7 +287,7 @@ async fn replace_scheduled(
 async fn publish(
     mut caller: Caller,
     headers: &HeaderMap,
-    ((params, media, poll, quote), schedule): NewParams,
+    ((params, media, poll, (quote, replies)), schedule): NewParams,
     replaced: Option<&str>,
 ) -> ApiResult {
     let later = schedule.time(&caller)?;
@@ -325,6 +326,7 @@ async fn publish(
         visibility: params.visibility,
         poll: poll.for_new()?,
         quote_policy: quote.quote_approval_policy,
+        reply_policy: replies.of_new(&caller, params.visibility).await?,
         is_markdown,
         members_only,
         ..NewPost::new(text)
@@ -356,7 +358,7 @@ async fn publish(
 async fn edit(
     User(caller): User,
     Path(id): Path<String>,
-    Params((params, media, poll, quote)): Params<AllParams>,
+    Params((params, media, poll, (quote, replies))): Params<AllParams>,
 ) -> ApiResult {
     let shown = find(&caller.client, &id).await?;
     let post = shown.post_id();
@@ -376,7 +378,8 @@ async fn edit(
     let text = if leaves_site { find_mentioned(&caller, text, format, Visibility::Public).await? } else { text };
     let change = Change { text: Some(text), is_markdown, presentation, poll, ..Change::default() };
     let revision = Revision { post, change };
-    let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown))).await?;
+    let replies = replies.changed(&caller, &shown).await?;
+    let outcome = perform(&caller, Action::Edit(revision, media, quote.changed_policy(&shown), replies)).await?;
     status_response(&caller, &returned_post(&caller, outcome).await?).await
 }
 

@@ -101,7 +101,7 @@ async fn configuration(visitor: &Visitor, info: &SiteInfo) -> Value {
             "min_expiration": 300,
             "max_expiration": limits::POLL_SECONDS_MAX,
         },
-        "translation": {"enabled": false},
+        "translation": {"enabled": visitor.gateway.settings.translation.is_some()},
         "timelines_access": {
             "live_feeds": {"local": local, "remote": remote},
             "hashtag_feeds": {"local": local, "remote": remote},
@@ -154,7 +154,7 @@ async fn custom_emojis(visitor: Visitor) -> ApiResult {
 async fn version_1(visitor: Visitor) -> ApiResult {
     let (users, posts) = totals(&visitor).await?;
     let base = &*visitor.base;
-    let registration = visitor.gateway.topology.registration;
+    let registration = visitor.gateway.registration();
     let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, _) = icon(&visitor).await;
     let info = visitor.gateway.info().await;
@@ -182,7 +182,7 @@ async fn version_1(visitor: Visitor) -> ApiResult {
 async fn version_2(visitor: Visitor) -> ApiResult {
     let (users, _) = totals(&visitor).await?;
     let base = &*visitor.base;
-    let registration = visitor.gateway.topology.registration;
+    let registration = visitor.gateway.registration();
     let needs_approval = is_approval_required(&visitor.gateway).await?;
     let (icon, icon_description) = icon(&visitor).await;
     let info = visitor.gateway.info().await;
@@ -204,11 +204,11 @@ async fn version_2(visitor: Visitor) -> ApiResult {
             "invites_enabled": registration == Registration::Invite,
             "approval_required": needs_approval,
             "reason_required": null,
-            "message": registration_notice(registration).filter(|_| !needs_approval),
+            "message": registration_notice(&visitor.gateway).filter(|_| !needs_approval),
             "email_enabled": visitor.gateway.settings.email.is_some(),
             "email_required": requires_confirmation(&visitor.gateway),
             "min_age": null,
-            "url": null,
+            "url": visitor.gateway.settings.sso.as_ref().filter(|sso| sso.is_only).map(|_| format!("{base}/auth/sso")),
         },
         "api_versions": {"mastodon": API_VERSION},
         "federation": {"enabled": visitor.gateway.federation.is_some()},
@@ -253,7 +253,7 @@ async fn summary(visitor: Visitor) -> ApiResult {
     let pictures = visitor.gateway.site().await;
     let icon = pictures.icon.as_ref().and_then(|icon| original_url(icon, operator_id(), ""));
     let limit = visitor.gateway.post_limit();
-    json(&json!({
+    let mut summary = json!({
         "max_attachments": visitor.gateway.attachments_max(),
         // The web UI of 0.1.17 offers these audiences only if this is set.
         "narrow_audiences": true,
@@ -264,7 +264,14 @@ async fn summary(visitor: Visitor) -> ApiResult {
         "rules": site::rules(&info),
         "federation": visitor.gateway.federation.is_some(),
         "domain": visitor.gateway.federation.as_ref().map(|_| domain::own(&visitor.gateway, &visitor.base)),
-    }))
+    });
+    if let Some(sso) = &visitor.gateway.settings.sso {
+        summary["sso"] = json!({"name": sso.name, "only": sso.is_only});
+    }
+    if let Some(translation) = &visitor.gateway.settings.translation {
+        summary["translation"] = json!({"members_only": translation.gets_members_only});
+    }
+    json(&summary)
 }
 
 async fn node_info(visitor: Visitor) -> ApiResult {
@@ -274,7 +281,7 @@ async fn node_info(visitor: Visitor) -> ApiResult {
         "software": {"name": "gaggle", "version": gaggle_net::version::get()},
         "protocols": Vec::from_iter(visitor.gateway.federation.as_ref().map(|_| "activitypub")),
         "services": {"inbound": [], "outbound": []},
-        "openRegistrations": visitor.gateway.topology.registration == Registration::Open,
+        "openRegistrations": visitor.gateway.registration() == Registration::Open,
         "usage": {"users": {"total": users}, "localPosts": posts},
         // Programs that complete threads use the client API of a site that has this feature.
         "metadata": {"features": Vec::from_iter((visitor.gateway.topology.readers == Readers::Everybody).then_some("mastodon_api"))},

@@ -143,8 +143,11 @@ async fn set(User(caller): User, params: ApiResult<Submitted>) -> ApiResult {
     json(&response)
 }
 
-/// Whether the request has the account's password. A wrong one is an error.
+/// Whether the request has the account's password, or single sign-on has confirmed its session. A wrong one is an error.
 async fn has_proved_password(caller: &Caller, password: Option<String>) -> ApiResult<bool> {
+    if gaggle_web::sso::is_confirmed(caller).await? == Some(true) {
+        return Ok(true);
+    }
     if password.is_none() || caller.client.own_text(Collection::Password).await?.is_empty() {
         return Ok(false);
     }

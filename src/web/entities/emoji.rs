@@ -9,7 +9,15 @@ use gaggle_client::v2::{MediaFiles, SitePictures, operator_id};
 
 /// All emoji of the site.
 pub fn all(site: &SitePictures, base: &str) -> Vec<Value> {
-    site.emoji.iter().map(|(name, files)| emoji(name, files, base)).collect()
+    let categories =
+        site.categories.iter().flat_map(|(category, names)| names.iter().map(move |name| (name, category)));
+    let categories = BTreeMap::from_iter(categories);
+    let with_category = |(name, files): (&String, _)| {
+        let mut entity = emoji(name, files, base);
+        entity["category"] = json!(categories.get(name));
+        entity
+    };
+    site.emoji.iter().map(with_category).collect()
 }
 
 /// The emoji that these texts name, once for each spelling: apps compare `:BlobGoose:` with its case.

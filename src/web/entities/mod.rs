@@ -12,6 +12,7 @@ pub mod conversation;
 pub mod dates;
 pub mod emoji;
 pub mod filter;
+pub mod interaction_policy;
 mod markdown;
 pub mod notification;
 pub mod poll;

@@ -12,7 +12,7 @@ use crate::entities::approval::Approval;
 use crate::entities::attachment;
 use crate::entities::content::Renderer;
 use crate::entities::dates::wall_time;
-use crate::entities::{emoji, poll, preview, remote, tag};
+use crate::entities::{emoji, interaction_policy, poll, preview, remote, tag};
 use crate::former::{account_uri, post_uri};
 use crate::ids;
 use gaggle_base::convert::folded_handle;
@@ -59,6 +59,7 @@ pub struct Status<'a> {
     poll: Option<Value>,
     quote: Option<Value>,
     quote_approval: Approval,
+    interaction_policy: interaction_policy::OfStatus,
     tagged_collections: [(); 0],
     /// Apps repeat it in a redraft. It is absent where every new post stays on the site, so that they ask for nothing.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -218,6 +219,7 @@ pub fn original<'a>(post: &'a PostView, accounts: &'a Accounts, base: &str) -> O
         poll: poll::of_post(post, &author.site, base),
         quote: details.quote.as_ref().map(|one| quote(post, one, accounts, base)),
         quote_approval: Approval::of_quotes(details),
+        interaction_policy: interaction_policy::OfStatus::new(details),
         tagged_collections: [],
         local_only: details.federated.as_ref().map(|_| false).or(details.is_local_only().then_some(true)),
         members_only: details.members_only,

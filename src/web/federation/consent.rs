@@ -11,7 +11,8 @@ use super::fetch::Fetcher;
 use super::posts;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
-use gaggle_client::v2::consent::{Interaction, QuoteDecision, Stamps};
+use gaggle_base::id::UserId;
+use gaggle_client::v2::consent::{Decision, Interaction, Stamps};
 use gaggle_client::v2::federation_model::{self, Object, Outgoing, Received};
 use gaggle_client::v2::{Collection, Operation, PostId, RecordKey, Value, reads};
 use gaggle_federation::{Activity, Document, Kind, Reference};
@@ -61,14 +62,20 @@ pub(super) async fn decide(
         }
         Some(_) | None => None,
     };
-    let decision =
-        QuoteDecision { request: id.to_string(), quoting: quoting.to_string(), quoted: object.to_string(), stamp };
-    let outgoing = Outgoing::new(
-        quoted.author,
-        federation_model::Activity::QuoteDecision(Box::new(decision)),
-        vec![sender.user],
-        site.now(),
-    );
+    let decision = Decision {
+        request: id.to_string(),
+        post: quoting.to_string(),
+        target: object.to_string(),
+        stamp,
+        is_reply: None,
+    };
+    respond(site, quoted.author, sender, decision).await
+}
+
+/// Queues a local author's response to a quote or a reply.
+pub(super) async fn respond(site: &Site, author: UserId, to: &Remote, decision: Decision) -> ApiResult<()> {
+    let activity = federation_model::Activity::Decision(Box::new(decision));
+    let outgoing = Outgoing::new(author, activity, vec![to.user], site.now());
     let write =
         outgoing.own_key().map(|key| Operation::set(Collection::Outbox, RecordKey::Id(key), Value::of(&outgoing)));
     Ok(site.client.write_all(Vec::from_iter(write)).await?)

@@ -3,6 +3,7 @@
 use serde_json::Value as Json;
 
 use super::consent;
+use super::reply_limits;
 use super::site::{ActorKey, Site};
 use crate::entities::account::{Preferences, account, named};
 use crate::entities::attachment::original_url;
@@ -209,7 +210,11 @@ async fn with_consent(site: &Site, post: &PostView, id: &PostId, mut note: Local
     }
     if let Some(parent) = &details.reply_to {
         note.reply_authorization = consent::stamps(site, parent, id).await?.reply;
+        if note.in_reply_to.is_some() && parent.author != id.author && reply_limits::is_limited(site, parent).await? {
+            note.reply_authorization = Some(reply_limits::stamp_uri(site, parent.author, id));
+        }
     }
+    note.can_reply = reply_limits::published(site, post, &note);
     note.can_quote = match details.quote_policy {
         Some(QuotePolicy::Public) => vec![PUBLIC.to_owned()],
         Some(QuotePolicy::Followers) => vec![site.collection(details.user, "followers")],

@@ -12,7 +12,7 @@ use crate::former::post_uri;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::UserId;
 use gaggle_client::v2::admin_model::Report;
-use gaggle_client::v2::consent::QuoteDecision;
+use gaggle_client::v2::consent::Decision;
 use gaggle_client::v2::federation_model::{Activity, Object, Outgoing, Toggle, is_of_gaggle};
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::{Collection, PostId, RecordKey, Visibility, reads};
@@ -84,7 +84,7 @@ impl Envelope<'_> {
         Ok(Vec::from_iter(match &self.outgoing.activity {
             Activity::Create(post) => note(post).await?.as_ref().map(documents::create),
             Activity::QuoteRequest(post) => note(post).await?.and_then(|note| self.quote_request(&note)),
-            Activity::QuoteDecision(decision) => Some(self.quote_decision(decision).await?),
+            Activity::Decision(decision) => Some(self.approval(decision).await?),
             Activity::RevokeQuote(quote) => {
                 Some(self.broadcast("Delete", site.stamp_uri(user, quote).await?.into(), Visibility::Public))
             }
@@ -153,18 +153,28 @@ impl Envelope<'_> {
 
     fn quote_request(&self, note: &outgoing::LocalNote) -> Option<Json> {
         let id = format!("{}{}", note.id, consent::REQUEST_SUFFIX);
-        Some(outgoing::quote_request(&id, &self.actor, outgoing::note(note), note.quote.as_ref()?))
+        Some(outgoing::request("QuoteRequest", &id, &self.actor, outgoing::note(note), note.quote.as_ref()?))
     }
 
-    async fn quote_decision(
-        &self,
-        QuoteDecision { request, quoting, quoted, stamp }: &QuoteDecision,
-    ) -> ApiResult<Json> {
+    /// The `Accept` or `Reject` of a quote or a reply.
+    async fn approval(&self, Decision { request, post, target, stamp, is_reply }: &Decision) -> ApiResult<Json> {
         let to = self.addressed().await?;
         let kind = if stamp.is_some() { "Accept" } else { "Reject" };
-        let request =
-            outgoing::quote_request(request, to.first().map_or("", String::as_str), quoting.as_str().into(), quoted);
-        let mut decision = outgoing::activity(kind, &self.id(kind, self.key), &self.actor, request, &to, &[]);
+        let asked = |kind| {
+            outgoing::request(kind, request, to.first().map_or("", String::as_str), post.as_str().into(), target)
+        };
+        // GoToSocial ignores a `Reject` that names its request instead of the reply.
+        let names_post = is_reply.is_some() && (request == post || stamp.is_none());
+        let object = match is_reply {
+            _ if names_post => post.as_str().into(),
+            Some(_) => asked("ReplyRequest"),
+            None => asked("QuoteRequest"),
+        };
+
+        let mut decision = outgoing::activity(kind, &self.id(kind, self.key), &self.actor, object, &to, &[]);
+        if names_post {
+            decision["target"] = target.as_str().into();
+        }
         if let Some(stamp) = stamp {
             decision["result"] = stamp.as_str().into();
         }

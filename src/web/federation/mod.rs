@@ -7,6 +7,7 @@
 //! | [`accounts`], [`posts`] | store remote accounts and posts |
 //! | [`drafts`], [`policies`] | a remote post and its interaction policy as they are stored |
 //! | [`consent`] | requests for approval, and the responses to ours |
+//! | [`reply_limits`] | publishes who may reply, and responds to replies |
 //! | [`threads`], [`profiles`] | walk the replies to a post, and the collections of an account |
 //! | [`verified_links`] | verifies the links in profiles |
 //! | [`relays`](incoming::relays) | subscribes to relays, and stores what they pass on |
@@ -25,11 +26,13 @@
 //! | [`fetchers`] | remembers which servers have fetched a post |
 //! | [`followers`] | synchronises followers with other servers |
 //! | [`sanctions`], [`upkeep`] | the site's identity, the rules for domains, and the expiry of remote posts |
+//! | [`blocklists`] | subscriptions to lists of blocked domains |
 //!
 //! `docs/design/federation.md` explains the design, and `tests/it/federation` tests it between clusters.
 
 pub mod accounts;
 pub mod backfill;
+pub mod blocklists;
 mod consent;
 mod delivery;
 mod documents;
@@ -45,6 +48,7 @@ mod policies;
 mod posts;
 mod profiles;
 mod recipients;
+mod reply_limits;
 pub mod resolve;
 mod sanctions;
 pub mod serve;

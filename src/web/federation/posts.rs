@@ -11,6 +11,7 @@ use super::fetch::Fetcher;
 use super::policies;
 use super::site::{Site, unless_permanent};
 use crate::error::{ApiError, ApiResult};
+use gaggle_base::error::Reason;
 use gaggle_base::limits;
 use gaggle_client::v2::federation_model::{Object, Received};
 use gaggle_client::v2::reads;
@@ -85,11 +86,14 @@ pub(super) async fn store(
     let is_old_edit = matches!(via, Via::Update(_)) && drafts::backdated(site.now(), note, via).is_some();
     let parent = note.in_reply_to.clone().filter(|_| known.parent.is_none() && !is_old_edit);
     let mut missing = fetch_ancestors(fetcher, parent).await?;
-    if let Some(uri) = note.quote.as_ref().filter(|_| known.quote.is_none()) {
-        missing.extend(fetch(fetcher, uri).await);
-    }
     missing.retain(|other| other.id != note.id);
     write_fetched(fetcher, &missing).await?;
+    if let Some(uri) = note.quote.as_ref().filter(|_| known.quote.is_none())
+        && let Some(quoted) = fetch(fetcher, uri).await.ok().filter(|quoted| quoted.id != note.id)
+    {
+        unless_permanent(write_fetched(fetcher, std::slice::from_ref(&quoted)).await)?;
+        missing.push(quoted);
+    }
     if fetch_mentioned(fetcher, note, &known).await || !missing.is_empty() {
         let before = std::mem::replace(&mut known, references(site, note).await?);
         known.add_accounts(before.accounts);
@@ -127,14 +131,18 @@ async fn fetch_ancestors(fetcher: &mut Fetcher<'_>, mut next: Option<Url>) -> Ap
     Ok(found)
 }
 
-/// Stores those of these posts that the site accepts.
+/// Stores those of a chain of replies that the site accepts. It fails at one that its parent's limit rejects, so that nobody
+/// gets around a limit by replying to that.
 async fn write_fetched(fetcher: &mut Fetcher<'_>, notes: &[Note]) -> ApiResult<()> {
     let site = fetcher.site;
     for note in notes {
         if check_words(site, note).is_ok()
             && let Ok(author) = accounts::find(fetcher, &note.author).await
         {
-            unless_permanent(write(fetcher, &author, note, references(site, note).await?, Via::Fetch).await)?;
+            match write(fetcher, &author, note, references(site, note).await?, Via::Fetch).await {
+                Err(error) if error.reason() == Some(Reason::RepliesLimited) => return Err(error),
+                written => drop(unless_permanent(written)?),
+            }
         }
     }
     Ok(())

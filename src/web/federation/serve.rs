@@ -13,6 +13,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value as Json, json};
 
 use super::fetch::Fetcher;
+use super::reply_limits;
 use super::site::Site;
 use super::{consent, documents, fetchers, followers, signer};
 use crate::error::{ApiError, ApiResult};
@@ -51,6 +52,7 @@ pub(super) fn routes() -> Routes {
         .route("/ap/{user}/{name}", get(collection))
         .route("/ap/{user}/replies/{post}", get(replies))
         .route("/ap/{user}/quotes/{post}", get(stamp))
+        .route("/ap/{user}/approvals/{post}", get(reply_stamp))
 }
 
 fn respond(document: Json) -> Response {
@@ -318,12 +320,28 @@ async fn stamp(
         .await?
         .filter(|(_, post)| post.author.to_string() == user && post.author != quote.author);
     let Some(([quoting, quoted], PostId { author, .. })) = found else { return Err(site.no_document().await) };
-    Ok(respond(outgoing::quote_authorization(
+    Ok(respond(outgoing::authorization(
+        "QuoteAuthorization",
         &site.stamp_uri(author, &quote).await?,
         &site.account_uri(author),
         &quoting,
         &quoted,
     )))
+}
+
+/// The same for a reply.
+async fn reply_stamp(
+    State(gateway): State<Arc<Gateway>>,
+    Path((user, slug)): Path<(String, String)>,
+    parts: Parts,
+) -> ApiResult {
+    let Reader { site, .. } = Reader::of(&gateway, &parts).await?;
+    let reply = PostId::from_slug(&slug).ok_or_else(ApiError::not_found)?;
+    let found = reply_limits::approved(&site, &reply).await?;
+    let found = found.filter(|(_, parent)| parent.author.to_string() == user && parent.author != reply.author);
+    let Some(([post, target], PostId { author, .. })) = found else { return Err(site.no_document().await) };
+    let id = reply_limits::stamp_uri(&site, author, &reply);
+    Ok(respond(outgoing::authorization("ReplyAuthorization", &id, &site.account_uri(author), &post, &target)))
 }
 
 /// The WebFinger response for a handle or an actor's URI. It needs no signature on any site.

@@ -9,7 +9,6 @@ use url::Url;
 
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
-use crate::locale::Locale;
 use crate::oauth::apps::{App, find_app};
 use crate::oauth::codes::{device_code, new_code};
 use crate::oauth::error::{Values, check_unambiguous, oauth_error};
@@ -119,7 +118,7 @@ impl<'a> Request<'a> {
     }
 
     /// The authorization page.
-    fn page(&self, locale: Locale, scopes: Scopes, me: Option<&str>, error: Option<&ApiError>) -> Response {
+    fn page(&self, visitor: &Visitor, scopes: Scopes, me: Option<&str>, error: Option<&ApiError>) -> Response {
         let params = self.params;
         let request = [
             ("response_type", &params.response_type),
@@ -132,7 +131,9 @@ impl<'a> Request<'a> {
         ];
         let destination = self.destination();
         let page = Authorization {
-            locale,
+            locale: visitor.locale(),
+            sso: visitor.gateway.settings.sso.as_ref(),
+            is_forced: params.force_login == Some(true),
             app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
             destination: destination.as_deref(),
             permissions: &scopes.description(),
@@ -164,7 +165,7 @@ async fn show(visitor: Visitor, Params((params, values)): Params<(AuthorizeParam
     };
     let me = if params.force_login == Some(true) { None } else { session_user(&visitor).await };
     let me = me.and_then(|caller| Some(handle(&caller.me().ok()?.name)));
-    Ok(request.page(visitor.locale(), scopes, me.as_deref(), None))
+    Ok(request.page(&visitor, scopes, me.as_deref(), None))
 }
 
 /// `POST /oauth/authorize`: the user allows or cancels the request.
@@ -191,7 +192,7 @@ async fn grant(
         Some(caller) => caller,
         None => match log_in_for_app(&visitor, &credentials, Token::of_browser()?).await {
             Ok(caller) => caller,
-            Err(error) => return Ok(request.page(visitor.locale(), scopes, None, Some(&error))),
+            Err(error) => return Ok(request.page(&visitor, scopes, None, Some(&error))),
         },
     };
     let code = new_code(caller.me()?.user, scopes)?;

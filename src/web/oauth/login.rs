@@ -54,7 +54,7 @@ pub struct Credentials {
 }
 
 /// The user who is logged in with this browser, if any.
-pub(super) async fn session_user(visitor: &Visitor) -> Option<Caller> {
+pub(crate) async fn session_user(visitor: &Visitor) -> Option<Caller> {
     let Visitor { gateway, base, method, headers, .. } = visitor;
     // A user who follows an app's link arrives from another site. That is safe, because a GET only shows a form.
     let token = cookie(headers, base).filter(|_| method.is_safe() || is_same_origin(method, headers, base))?;
@@ -143,8 +143,9 @@ pub(super) async fn add_device(visitor: &Visitor, token: Token, op: Operation, w
             return oauth_error(MFA_REQUIRED, message);
         }
         let is = |code| matches!(&error, ClientError::Refused(error) if error.code == code);
-        let is_right = is(ErrorCode::Suspended) || is(ErrorCode::OverBudget);
+        let is_barred = is(ErrorCode::Suspended) || is(ErrorCode::OverBudget);
         let error = ApiError::from(gateway.with_contact(error));
+        let is_right = is_barred || error.reason() == Some(Reason::SingleSignOnOnly);
         if error.is_client_error() && !is_right { oauth_error("invalid_grant", wrong) } else { error }
     })?;
     Caller::of_token(Arc::clone(gateway), Arc::clone(base), token).await
@@ -194,8 +195,9 @@ pub(super) async fn log_out_barred(gateway: &Gateway, token: &Token) -> ApiResul
 }
 
 /// The reason why sign-ups are not open to everyone, if they are not.
-pub fn registration_notice(registration: Registration) -> Option<&'static str> {
-    match registration {
+pub fn registration_notice(gateway: &Gateway) -> Option<&'static str> {
+    match gateway.registration() {
+        _ if gateway.settings.engine.is_sso_only => Some("New members join this server with single sign-on."),
         Registration::Open => None,
         Registration::Invite => Some("You need an invite to sign up. Ask an administrator of this server for one."),
         Registration::Closed => Some("This server is closed to new accounts."),
@@ -216,7 +218,7 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
     let name: UserName = name.trim().parse().map_err(ApiError::invalid)?;
     let password = credentials.password.as_deref();
     let invite = credentials.invite_code.as_deref().map(read_code).transpose()?;
-    let is_screened = gateway.topology.registration == Registration::Open
+    let is_screened = gateway.registration() == Registration::Open
         && gateway.ip_blocks.has(visitor.ip, IpSeverity::SignUpRequiresApproval);
     let awaits_approval = invite.is_none() && (is_screened || sign_ups::is_approval_required(gateway).await?);
     // The password is optional only for those who try Gaggle on their own machine: the browser keeps the token.
@@ -224,8 +226,10 @@ pub async fn sign_up(visitor: &Visitor, credentials: &Credentials, token: &Token
         check_length(password.unwrap_or_default())?;
     }
     // The cluster would reject this too, but its message is written for the command line.
-    let notice = registration_notice(gateway.topology.registration);
-    if let Some(reason) = notice.filter(|_| invite.is_none() && !awaits_approval) {
+    let notice = registration_notice(gateway);
+    if let Some(reason) =
+        notice.filter(|_| (invite.is_none() && !awaits_approval) || gateway.settings.engine.is_sso_only)
+    {
         return Err(ApiError::unprocessable(reason));
     }
     // Apps always send an address. A site that sends no e-mail has no use for it.

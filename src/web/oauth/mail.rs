@@ -13,7 +13,7 @@ use crate::server::staff::{Event, Staff};
 use crate::server::state::Gateway;
 use crate::token::typed_code;
 use gaggle_base::id::UserId;
-use gaggle_base::time::{Wall, micros};
+use gaggle_base::time::{Hlc, Wall, micros};
 use gaggle_base::topology::Email;
 use gaggle_client::v2::access::{EmailAddress, InviteTerms, Mail};
 use gaggle_client::v2::admin_model::{AccountView, ISSUE_INVITE};
@@ -57,6 +57,14 @@ pub async fn enqueue_invite(staff: &Staff, address: String, days: u64) -> ApiRes
     Ok(operator.enqueue(task).await?)
 }
 
+/// The e-mail that tells the user of a new account how to get in. It has no secret, so it can wait in a job.
+pub fn welcome(user: UserId, name: &str, base: &str, now: Wall) -> Task {
+    let body = format!(
+        "An account with the name @{name} has been created for you. Choose its password here:\n\n{base}/forgot\n"
+    );
+    Task::letter(user, Hlc::at(now), "Your new account", &body)
+}
+
 /// The user who has queued an invite. A job of an earlier release has none.
 async fn inviter(operator: &Client, task: &Task) -> Result<Option<UserId>, ClientError> {
     let key = RecordKey::Id(key_of(task.request_id().as_str()));
@@ -81,7 +89,7 @@ async fn write_as_inviter(
 }
 
 /// An account, unless it is deleted.
-pub(super) async fn account(operator: &Client, user: UserId) -> Result<Option<AccountView>, ClientError> {
+pub(crate) async fn account(operator: &Client, user: UserId) -> Result<Option<AccountView>, ClientError> {
     match operator.read(reads::admin::account(format!("~{user}"))).await {
         Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownUser => Ok(None),
         found => found.map(Some),

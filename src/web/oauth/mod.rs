@@ -4,6 +4,8 @@
 //! a nameless user whose id is derived from its secret. An authorization code is a device code (see `gaggle device add`)
 //! derived from the whole authorization request, so it can only be exchanged together with that request.
 
+mod account_switch;
+pub mod address_list;
 mod applicants;
 pub mod apps;
 mod authorize;
@@ -13,10 +15,10 @@ pub mod former;
 pub mod login;
 pub mod mail;
 pub mod notice_mail;
-mod pages;
+pub(crate) mod pages;
 pub mod redirects;
 mod reset;
-mod session;
+pub(crate) mod session;
 pub mod sign_up_guards;
 pub mod sign_ups;
 pub mod tokens;
@@ -25,5 +27,9 @@ use crate::server::state::Routes;
 
 /// The routes under `/oauth`, and those of browser sessions.
 pub(crate) fn routes() -> Routes {
-    authorize::routes().merge(tokens::routes()).merge(session::routes()).merge(reset::routes())
+    authorize::routes()
+        .merge(tokens::routes())
+        .merge(session::routes())
+        .merge(reset::routes())
+        .merge(account_switch::routes())
 }

@@ -5,6 +5,7 @@ use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
 use crate::locale::Locale;
+use gaggle_base::topology::Sso;
 
 /// What the authorization page shows.
 pub(super) struct Authorization<'a> {
@@ -24,6 +25,10 @@ pub(super) struct Authorization<'a> {
     pub(super) error: Option<&'a str>,
     /// Whether that attempt lacked only a two-factor code.
     pub(super) needs_second_factor: bool,
+    /// The provider for single sign-on.
+    pub(super) sso: Option<&'a Sso>,
+    /// Whether the app has asked for another account than the present one.
+    pub(super) is_forced: bool,
 }
 
 impl IntoResponse for Authorization<'_> {
@@ -43,6 +48,14 @@ impl IntoResponse for Authorization<'_> {
         let body = html! {
             p { (locale.markup(request, &values)) }
             @if let Some(error) = self.error { p role="alert" { (locale.translate(error)) } }
+            @if let Some(sso) = self.sso.filter(|_| self.me.is_none()) {
+                p {
+                    a.button.primary href=(sso_link(&format!("/oauth/authorize?{query}"), self.is_forced)) {
+                        (locale.markup("Log in with {provider}", &[("provider", html! { (sso.name) })]))
+                    }
+                }
+                @if sso.is_only { p { (locale.text("Only administrators and bots have passwords here.")) } }
+            }
             form method="post" action="/oauth/authorize" {
                 @for (name, value) in &self.request { input type="hidden" name=(name) value=(value); }
                 @if let Some(me) = self.me {
@@ -61,6 +74,13 @@ impl IntoResponse for Authorization<'_> {
     }
 }
 
+/// The link that begins a single sign-on which ends at the path `next`.
+pub(crate) fn sso_link(next: &str, is_forced: bool) -> String {
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    query.append_pair("next", next).extend_pairs(is_forced.then_some(("force_login", "true")));
+    format!("/auth/sso?{}", query.finish())
+}
+
 fn credentials(page: &Authorization<'_>) -> Markup {
     let locale = page.locale;
     let username = page.username.unwrap_or_default();
@@ -68,7 +88,7 @@ fn credentials(page: &Authorization<'_>) -> Markup {
         label {
             (locale.text("Username or e-mail address")) " "
             input name="username" value=(username) autocomplete="username" autocapitalize="none" spellcheck="false"
-                required autofocus;
+                required autofocus[page.sso.is_none()];
         }
         label { (locale.text("Password")) " " input name="password" type="password" autocomplete="current-password"; }
         @if page.needs_second_factor {
@@ -124,7 +144,7 @@ pub(super) fn message(locale: Locale, title: &str, text: &str) -> Response {
     page(locale, title, &html! { p { (locale.translate(text)) } })
 }
 
-pub(super) fn page(locale: Locale, title: &str, body: &Markup) -> Response {
+pub(crate) fn page(locale: Locale, title: &str, body: &Markup) -> Response {
     let title = locale.translate(title);
     let page = html! {
         (DOCTYPE)
@@ -164,6 +184,8 @@ mod tests {
                 username,
                 error,
                 needs_second_factor: true,
+                sso: None,
+                is_forced: false,
             };
             let body = axum::body::to_bytes(page.into_response().into_body(), usize::MAX).await.unwrap();
             let body = String::from_utf8_lossy(&body);

@@ -117,15 +117,23 @@ async fn sign_up(visitor: Visitor, Params((params, credentials)): Params<(SignUp
     Ok(response)
 }
 
-fn check_origin(visitor: &Visitor) -> ApiResult<()> {
+pub(super) fn check_origin(visitor: &Visitor) -> ApiResult<()> {
     if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
         return Err(ApiError::cross_origin(&visitor.base));
     }
     Ok(())
 }
 
+/// The suspended user who is logged in with this browser, if any.
+pub(crate) async fn suspended_user(Visitor { gateway, base, headers, .. }: &Visitor) -> ApiResult<Option<Caller>> {
+    match cookie(headers, base).and_then(|text| Token::parse(&text)) {
+        Some(token) => Caller::of_suspended(gateway, Arc::clone(base), token).await,
+        None => Ok(None),
+    }
+}
+
 /// Replaces the browser's previous session with the one of `token`.
-async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Response {
+pub(crate) async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Response {
     let is_another = |before: &Caller| before.token.as_ref().is_some_and(|before| before.text() != token.text());
     if let Some(before) = session_user(visitor).await.filter(is_another)
         && let Err(error) = login::log_out(&before).await

@@ -22,7 +22,7 @@ const INVITE_LIFETIME: Duration = Duration::from_secs(600);
 
 /// Whether a sign-up without an invite awaits approval.
 pub async fn is_approval_required(gateway: &Gateway) -> ApiResult<bool> {
-    Ok(gateway.topology.registration != Registration::Closed
+    Ok(gateway.registration() != Registration::Closed
         && gateway.client().read(reads::auth::is_approval_required()).await?)
 }
 

@@ -121,6 +121,11 @@ impl Outbound {
         Self { time_max, roots: roots.map(Arc::new), ..Self::unguarded() }
     }
 
+    /// The same client with another limit on the time of a request.
+    pub(crate) fn within(self, time_max: Duration) -> Self {
+        Self { time_max, ..self }
+    }
+
     /// Rejects a URL that is forbidden whatever its name resolves to.
     pub fn check(&self, url: &Url) -> Result<(), OutboundError> {
         if !matches!(url.scheme(), "http" | "https") || !url.username().is_empty() || url.password().is_some() {

@@ -1,6 +1,7 @@
 //! The session cookie, and the checks of a request's origin that make it safe to use.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, Method, header};
 use axum::response::Response;
@@ -12,6 +13,8 @@ use crate::token::Token;
 const COOKIE: &str = "gaggle";
 /// Its name with HTTPS. Browsers let no other host set a cookie with this prefix, not even a sibling domain.
 const HOST_COOKIE: &str = "__Host-gaggle";
+/// How long a browser keeps a session.
+pub(crate) const SESSION_LIFETIME: Duration = Duration::from_hours(365 * 24);
 
 fn is_https(base: &str) -> bool {
     base.starts_with("https")
@@ -52,17 +55,33 @@ pub(crate) fn older_cookie(headers: &HeaderMap) -> Option<&str> {
 /// Sets the session cookie, or clears it. A cookie with the older name is cleared unless it holds the same token: gateways
 /// that are not upgraded yet still need it then.
 pub fn set_cookie(response: &mut Response, request: &HeaderMap, base: &str, token: Option<&Token>) {
-    let secure = if is_https(base) { "; Secure" } else { "" };
-    let mut set = |name: &str, token: Option<&Token>| {
-        let (text, age) = token.map_or(("", 0), |token| (token.text(), 365 * 24 * 3_600));
-        let cookie = format!("{name}={text}; Path=/; Max-Age={age}; HttpOnly; SameSite=Lax{secure}");
-        if let Ok(cookie) = HeaderValue::from_str(&cookie) {
-            response.headers_mut().append(header::SET_COOKIE, cookie);
-        }
-    };
-    set(if is_https(base) { HOST_COOKIE } else { COOKIE }, token);
+    set_own_cookie(response, base, COOKIE, token.map(|token| (token.text(), SESSION_LIFETIME)));
     if is_https(base) && named_cookie(request, COOKIE).is_some_and(|older| Some(older) != token.map(Token::text)) {
-        set(COOKIE, None);
+        append_cookie(response, base, COOKIE, None);
+    }
+}
+
+/// With HTTPS, the name of a cookie gets the prefix that keeps other hosts from setting it.
+fn own_name(base: &str, name: &str) -> String {
+    if is_https(base) { format!("__Host-{name}") } else { name.to_owned() }
+}
+
+/// The value of a cookie from [`set_own_cookie`].
+pub(crate) fn own_cookie<'a>(headers: &'a HeaderMap, base: &str, name: &str) -> Option<&'a str> {
+    named_cookie(headers, &own_name(base, name))
+}
+
+/// Sets a cookie that no script can read, for a time, or clears it.
+pub(crate) fn set_own_cookie(response: &mut Response, base: &str, name: &str, value: Option<(&str, Duration)>) {
+    append_cookie(response, base, &own_name(base, name), value);
+}
+
+fn append_cookie(response: &mut Response, base: &str, name: &str, value: Option<(&str, Duration)>) {
+    let secure = if is_https(base) { "; Secure" } else { "" };
+    let (text, age) = value.unwrap_or_default();
+    let cookie = format!("{name}={text}; Path=/; Max-Age={}; HttpOnly; SameSite=Lax{secure}", age.as_secs());
+    if let Ok(cookie) = HeaderValue::from_str(&cookie) {
+        response.headers_mut().append(header::SET_COOKIE, cookie);
     }
 }
 

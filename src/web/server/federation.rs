@@ -18,7 +18,7 @@ use gaggle_client::ClientError;
 use gaggle_client::v2::federation_model::{DomainRule, FederationSite, SITE_KEY, Severity};
 use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::relay::Relay;
-use gaggle_client::v2::{Client, Collection, RecordKey, Value, key_of, operator_id};
+use gaggle_client::v2::{Client, Collection, DomainRules, RecordKey, Value, key_of, operator_id};
 use gaggle_federation::authority;
 use gaggle_federation::signature::SigningKey;
 
@@ -47,17 +47,29 @@ pub struct Identity {
 }
 
 /// The rules by domain.
-#[derive(Default, PartialEq, Eq)]
-pub struct Rules(BTreeMap<String, DomainRule>);
+#[derive(Default)]
+pub struct Rules(DomainRules);
+
+/// A fetch of a list that changes no rule changes nothing here.
+impl PartialEq for Rules {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.in_effect == other.0.in_effect
+    }
+}
 
 impl Rules {
     /// The rule for `host` or `host:port`: its own, or that of its nearest parent domain.
     pub(crate) fn of(&self, domain: &str) -> Option<&DomainRule> {
-        DomainRule::covering(domain).find_map(|name| self.0.get(name))
+        DomainRule::covering(domain).find_map(|name| self.0.in_effect.get(name)).map(|caused| &caused.rule)
+    }
+
+    /// The rules with their causes.
+    pub(crate) fn caused(&self) -> &DomainRules {
+        &self.0
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.0.len()
+        self.0.in_effect.len()
     }
 }
 
@@ -72,7 +84,7 @@ pub struct Loaded {
 impl Loaded {
     /// All rules, by domain.
     pub fn domain_rules(&self) -> impl Iterator<Item = &DomainRule> {
-        self.rules.0.values()
+        self.rules.0.in_effect.values().map(|caused| &caused.rule)
     }
 }
 
@@ -175,10 +187,10 @@ impl Federation {
         let actor = site.actor();
         let domain = site.handle_domain.unwrap_or_else(|| authority(&url).to_owned());
         let identity = Arc::new(Identity { base: site.url.into(), url, domain, key: Arc::new(key), actor });
-        let rules =
-            client.records::<DomainRule>().await?.into_iter().map(|rule| (rule.value.domain.clone(), rule.value));
+        let earlier = self.loaded().map(|loaded| loaded.rules);
+        let rules = client.domain_rules(earlier.as_deref().map(Rules::caused)).await?;
         let relays = client.values::<Relay>().await?.into();
-        self.loaded.send_replace(Some(Ok(Loaded { identity, relays, rules: Arc::new(Rules(rules.collect())) })));
+        self.loaded.send_replace(Some(Ok(Loaded { identity, relays, rules: Arc::new(Rules(rules)) })));
         Ok(true)
     }
 
@@ -210,21 +222,12 @@ mod tests {
 
     #[test]
     fn the_nearest_rule_applies() {
-        let rule = |domain: &str| {
-            let domain = domain.to_owned();
-            let severity = Severity::Suspend;
-            let rule = DomainRule {
-                domain,
-                severity,
-                rejects_media: false,
-                rejects_reports: false,
-                public_comment: Default::default(),
-                private_comment: Default::default(),
-                is_obfuscated: None,
-            };
-            (rule.domain.clone(), rule)
-        };
-        let rules = Rules(["spam.example", "good.spam.example", "shared.example:8443"].map(rule).into());
+        let rule = |domain: &str| DomainRule::new(domain.to_owned(), Severity::Suspend);
+        let own = ["spam.example", "good.spam.example", "shared.example:8443"].map(rule);
+        let rules = Rules(DomainRules {
+            in_effect: gaggle_client::v2::blocklist::in_effect(own, &[]),
+            ..DomainRules::default()
+        });
         let nearest = |domain| rules.of(domain).map(|rule| rule.domain.as_str());
         assert_eq!(nearest("a.b.spam.example:444"), Some("spam.example"));
         assert_eq!(nearest("spam.example."), Some("spam.example"));

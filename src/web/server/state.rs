@@ -21,6 +21,7 @@ use crate::server::caches::account_cache::AccountCache;
 use crate::server::caches::file_cache::{FileCache, SharedLookups};
 use crate::server::caches::site_cache::SiteCache;
 use crate::server::caches::status_cache::StatusCache;
+use crate::server::caches::translation_cache::TranslationCache;
 use crate::server::federation::Federation;
 use crate::server::federation::Loaded;
 use crate::server::ip_blocks::IpBlocks;
@@ -31,7 +32,7 @@ use crate::server::quotas::upload_slots::UploadSlots;
 use crate::server::samples::Samples;
 use crate::token::Token;
 use gaggle_base::id::{ProcessId, PublicKey, UserId};
-use gaggle_base::topology::{Settings, Topology};
+use gaggle_base::topology::{Registration, Settings, Topology};
 use gaggle_client::text::TextLimit;
 use gaggle_client::v2::admin_model::SiteInfo;
 use gaggle_client::v2::federation_model::ServerStatus;
@@ -50,6 +51,8 @@ use gaggle_protocol::model::posts::app::PostApp;
 pub(super) const TOKEN_TTL: Duration = Duration::from_secs(1);
 /// The most tokens in the cache. At the limit, the cache is cleared.
 const TOKENS_MAX: usize = 10_000;
+/// The number of outside services that a gateway watches.
+pub(crate) const SERVICES: usize = 5;
 
 /// Routes whose handlers can use the gateway's state.
 pub type Routes = Router<Arc<Gateway>>;
@@ -80,8 +83,8 @@ pub struct Gateway {
     pub samples: Samples,
     /// The process that it runs in.
     pub process: Option<ProcessId>,
-    /// What it knows of e-mail, push and deliveries. It outlasts a change of the settings.
-    pub(crate) watches: Arc<[Mutex<ServiceWatch>; 3]>,
+    /// What it knows of each outside service. It outlasts a change of the settings.
+    pub(crate) watches: Arc<[Mutex<ServiceWatch>; SERVICES]>,
     /// Set only in the cluster of `gaggle up --demo`.
     pub demo: Option<DemoFolder>,
     pub(super) accounts: AccountCache,
@@ -99,6 +102,7 @@ pub struct Gateway {
     /// The slots for apps and their tokens that requests may be about to write, by owner.
     pub(super) slot_claims: Arc<Places<PublicKey>>,
     pub(crate) file_cache: FileCache,
+    pub(crate) translations: TranslationCache,
     file_lookups: SharedLookups<(UserId, MediaId), ApiResult<Option<MediaFiles>>>,
     site: SiteCache<SitePictures>,
     info: SiteCache<SiteInfo>,
@@ -151,6 +155,7 @@ impl Gateway {
             owners: Owners::default(),
             post_apps: Mutex::default(),
             file_cache: FileCache::default(),
+            translations: TranslationCache::default(),
             file_lookups: SharedLookups::default(),
             site: SiteCache::default(),
             info: SiteCache::default(),
@@ -158,6 +163,11 @@ impl Gateway {
             languages: SiteCache::default(),
             servers: SiteCache::default(),
         }
+    }
+
+    /// Who may sign up by themselves, other than through single sign-on.
+    pub fn registration(&self) -> Registration {
+        if self.settings.engine.is_sso_only { Registration::Closed } else { self.topology.registration }
     }
 
     /// How long a new post may be.
@@ -319,7 +329,7 @@ impl Gateway {
     pub(crate) fn with_contact(&self, error: ClientError) -> ClientError {
         match (error, &self.topology.web.contact) {
             (ClientError::Refused(error), Some(contact)) if error.code == ErrorCode::Suspended => {
-                ClientError::Refused(Refusal::new(error.code, format!("{} ({contact})", error.message)))
+                ClientError::Refused(Refusal { message: format!("{} ({contact})", error.message), ..error })
             }
             (error, _) => error,
         }

@@ -14,6 +14,7 @@ const COMPLETE: &str = r#"
 cluster = "c"
 email = { from = "a@c.invalid", smtp = "smtp://c.invalid", username = "a", password_file = "p" }
 media = { s3 = "s3://b" }
+sso = { issuer = "https://c.invalid", client_id = "a", client_secret = "b" }
 host = [{ name = "a", process = [{ id = "a", role = "worker", addr = "127.0.0.1:1" }] }]
 "#;
 

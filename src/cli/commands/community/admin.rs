@@ -1,16 +1,25 @@
-//! `admin`: the roles that let users manage the site in the web UI.
+//! `admin`: new accounts, and the roles that let users manage the site in the web UI.
+
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use crate::context::Context;
+use crate::commands::account::device::{login_link, new_code};
+use crate::context::{Context, TopologyFileExt as _};
 use crate::failure::Failure;
+use crate::output::rfc3339;
 use crate::runner::{CliCommand, as_operator};
 use crate::session::Session;
+use gaggle_base::id::UserName;
 use gaggle_client::v2::admin_model::{AccountFilter, AccountView};
-use gaggle_client::v2::{Role, TimeRange, reads};
+use gaggle_client::v2::{NewAccount, Role, TimeRange, reads};
+use gaggle_web::oauth::mail;
 
-/// Grant, revoke and list the admin and moderator roles (operators only)
+/// How long the first login code of a new account is valid.
+const LOGIN_LIFETIME: Duration = Duration::from_hours(7 * 24);
+
+/// Create accounts, and grant, revoke and list the admin and moderator roles (operators only)
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  gaggle admin grant ann\n  gaggle admin list")]
 pub(crate) struct Admin {
@@ -20,6 +29,20 @@ pub(crate) struct Admin {
 
 #[derive(Debug, Subcommand)]
 enum Action {
+    /// Create an account, and print the link and the code for its first login
+    #[command(
+        after_help = "Examples:\n  gaggle admin create maria --email maria@example.org\n  gaggle admin create weather --bot"
+    )]
+    Create {
+        /// A user name
+        name: UserName,
+        /// Its e-mail address, which counts as confirmed and is told of the account
+        #[arg(long, value_name = "ADDRESS")]
+        email: Option<String>,
+        /// Mark it as a bot, which may have a password even with sso.only
+        #[arg(long)]
+        bot: bool,
+    },
     /// Let a user manage the site in the web UI, under /admin
     #[command(after_help = "Examples:\n  gaggle admin grant ann\n  gaggle admin grant bob --moderator")]
     Grant {
@@ -43,6 +66,13 @@ enum Action {
 impl CliCommand for Admin {
     fn run(self, context: &Context) -> Result<(), Failure> {
         as_operator(context, async |session| match self.action {
+            Action::Create { name, email, bot } => {
+                let email = email.map(|typed| mail::read_address(&typed)).transpose();
+                let email = email.map_err(|_| Failure::usage("--email needs an address such as maria@example.org"))?;
+                let until = session.client().time_in(LOGIN_LIFETIME);
+                create(context, session, &NewAccount { name, email, is_bot: bot, by: None, code: new_code(4)?, until })
+                    .await
+            }
             Action::Grant { name, moderator } => {
                 set(session, name, Some(if moderator { Role::Moderator } else { Role::Admin })).await
             }
@@ -50,6 +80,27 @@ impl CliCommand for Admin {
             Action::List => list(session).await,
         })
     }
+}
+
+async fn create(context: &Context, session: &Session, account: &NewAccount) -> Result<(), Failure> {
+    let NewAccount { name, code, until, .. } = account;
+    let file = context.topology()?;
+    let client = session.client();
+    let user = client.create_account(account).await?;
+
+    let page = file.page_url(|_| true);
+    let mut lines = vec![format!("created {name}, who can log in on one device within 7 days:")];
+    let url = page.as_ref().map(|page| login_link(page, name.as_str(), code));
+    lines.extend(url.iter().map(|url| format!("  {url}")));
+    lines.push(format!("  gaggle login {name} --code {code}"));
+    let mail_base = page.filter(|_| account.gets_welcome(&file.settings));
+    if let Some(base) = &mail_base {
+        client.enqueue(mail::welcome(user, name.as_str(), base, client.time())).await?;
+        lines.push("an e-mail says how to choose a password".to_owned());
+    }
+    let value =
+        json!({"name": name, "code": code, "url": url, "until": rfc3339(*until), "mailed": mail_base.is_some()});
+    session.output().print(value, &lines.join("\n"))
 }
 
 async fn set(session: &Session, name: String, role: Option<Role>) -> Result<(), Failure> {

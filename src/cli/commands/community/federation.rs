@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
+use super::blocklists;
 use crate::context::Context;
 use crate::display::escape::escape;
 use crate::failure::{Failure, Kind};
@@ -57,6 +58,23 @@ enum Action {
         #[arg(value_parser = domain)]
         domain: String,
     },
+    /// Block the domains of a published list, which is fetched now and then daily
+    #[command(
+        after_help = "A rule of your own wins. A block that would cut follows waits until you block or allow its domain.\n\nExample:\n  gaggle federation subscribe https://example.org/blocklist.csv"
+    )]
+    Subscribe {
+        /// The URL of a list in CSV, JSON or plain lines
+        url: String,
+    },
+    /// End the subscription to a list, and lift the blocks that only it has caused
+    #[command(after_help = "Example:\n  gaggle federation unsubscribe https://example.org/blocklist.csv")]
+    Unsubscribe {
+        /// A URL that `gaggle federation status` lists
+        url: String,
+    },
+    /// Fetch all subscribed lists now
+    #[command(after_help = "Example:\n  gaggle federation refresh")]
+    Refresh,
     /// Subscribe to relays, which pass on the public posts of many servers
     #[command(subcommand, after_help = "Example:\n  gaggle federation relay add https://relay.example/inbox")]
     Relay(RelayAction),
@@ -127,6 +145,9 @@ impl CliCommand for Federation {
             match self.action {
                 Action::Status => print_status(session.output(), &Status::read(&layers, session.client()).await?),
                 Action::Retry { server } => retry(session, server.as_deref()).await,
+                Action::Subscribe { url } => blocklists::subscribe(session, &layers, &url).await,
+                Action::Unsubscribe { url } => blocklists::unsubscribe(session, &layers, &url).await,
+                Action::Refresh => blocklists::refresh(session, &layers).await,
                 Action::Relay(action) => action.run(session).await,
                 Action::Block(block) => block.run(session, &rules.await?).await,
                 Action::Allow { domain } => {
@@ -209,12 +230,16 @@ impl Block {
 
 /// Stores or removes a rule, and prints how the domain is treated now.
 async fn set(session: &Session, rules: &Rules, domain: &str, rule: Option<DomainRule>) -> Result<(), Failure> {
-    let applied = rule.as_ref().or_else(|| rules.inherited(domain));
+    let applied = rules.applied(domain, rule.as_ref());
+    let applied = applied.as_ref();
     let state = match applied {
         _ if rules.is_allow_list && applied.is_none_or(|rule| rule.severity != Severity::Allow) => {
             "blocked, because the site federates only with allowed domains".to_owned()
         }
         Some(parent) if parent.domain != domain => format!("{}, by the rule for {}", effect(parent), parent.domain),
+        Some(listed) if rule.is_none() => {
+            format!("{}, by a subscribed list; `gaggle federation allow` overrules that", effect(listed))
+        }
         Some(rule) => effect(rule),
         None => "allowed, and has no rule".to_owned(),
     };
@@ -292,6 +317,12 @@ fn server_json(server: &ServerStatus) -> Value {
 
 fn print_status(output: Output, status: &Status) -> Result<(), Failure> {
     let Status { state, pinned_url, outbox, delayed, servers, rules } = status;
+    let in_effect = || rules.all.in_effect.values().map(|caused| &caused.rule);
+    let with_sources = |rule: &DomainRule| {
+        let mut json = rule_json(rule);
+        json["blocklists"] = rules.all.sources(&rule.domain).into();
+        json
+    };
     let value = json!({
         "enabled": *state != State::Off,
         "ready": *state == State::Ready,
@@ -300,7 +331,8 @@ fn print_status(output: Output, status: &Status) -> Result<(), Failure> {
         "outbox": outbox,
         "delayed": delayed,
         "servers": Value::from_iter(servers.iter().map(server_json)),
-        "rules": Value::from_iter(rules.by_domain.values().map(rule_json)),
+        "rules": Value::from_iter(in_effect().map(with_sources)),
+        "blocklists": blocklists::entities(&rules.all),
     });
     let state = match state {
         State::Off => "off; `gaggle config set federation.enabled true` turns it on",
@@ -313,6 +345,7 @@ fn print_status(output: Output, status: &Status) -> Result<(), Failure> {
     lines.extend(pinned_url.iter().map(|url| format!("pinned URL: {}", escape(url))));
     lines.extend(pinned_url.iter().map(|_| format!("outbox: {outbox} new, {delayed} waiting for a retry")));
     lines.extend(rules.is_allow_list.then(|| "only allowed domains federate".to_owned()));
+    lines.extend(rules.all.lists.iter().map(|list| blocklists::describe(&rules.all, &list.value)));
     let server_row = |server: &ServerStatus| {
         json!({
             "server": escape(&server.origin),
@@ -324,10 +357,11 @@ fn print_status(output: Output, status: &Status) -> Result<(), Failure> {
     };
     let rule_row = |rule: &DomainRule| {
         let comments = format!("{} {}", rule.private_comment, rule.public_comment).replace('\n', " ");
-        json!({"domain": escape(&rule.domain), "rule": effect(rule), "comment": escape(comments.trim())})
+        let lists = rules.all.sources(&rule.domain);
+        let source = if lists.is_empty() { "admin".to_owned() } else { escape(&lists.join(" ")) };
+        json!({"domain": escape(&rule.domain), "rule": effect(rule), "source": source, "comment": escape(comments.trim())})
     };
-    let tables: [Vec<Value>; 2] =
-        [servers.iter().map(server_row).collect(), rules.by_domain.values().map(rule_row).collect()];
+    let tables: [Vec<Value>; 2] = [servers.iter().map(server_row).collect(), in_effect().map(rule_row).collect()];
     let tables = tables.into_iter().filter(|rows| !rows.is_empty());
     lines.extend(tables.map(|rows| format!("\n{}", table_within(rows, None, &[]))));
     output.print(value, &lines.join("\n"))

@@ -1,8 +1,10 @@
 //! `invite`: creates and revokes invites, and the login codes that recover an account.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use futures_util::future::try_join_all;
 use serde_json::json;
 
 use crate::commands::account::device::{login_link, new_code};
@@ -11,19 +13,25 @@ use crate::failure::{Failure, Kind, Retry};
 use crate::output::rfc3339;
 use crate::runner::{CliCommand, as_operator};
 use crate::session::Session;
+use gaggle_base::convert::text;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{InvalidName, UserId};
 use gaggle_base::time::Wall;
 use gaggle_base::topology::Registration;
 use gaggle_client::read_code;
 use gaggle_client::v2::Operation;
-use gaggle_client::v2::access::InviteTerms;
+use gaggle_client::v2::access::{InviteTerms, Mail};
 use gaggle_client::v2::admin_model::Event;
+use gaggle_protocol::model::job::Task;
+use gaggle_web::oauth::address_list;
+
+/// The invites of a list that are queued at a time, so that they share their syncs.
+const QUEUED_AT_ONCE: usize = 32;
 
 /// Create an invite, or recover a user's account (operators only)
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Examples:\n  gaggle invite\n  gaggle invite --days 30 --uses 20\n  gaggle invite --back bob\n  gaggle invite --undo k3v7-x2mq-6hda-b4ce"
+    after_help = "Examples:\n  gaggle invite\n  gaggle invite --days 30 --uses 20\n  gaggle invite --email-from staff.txt\n  gaggle invite --back bob\n  gaggle invite --undo k3v7-x2mq-6hda-b4ce"
 )]
 pub(crate) struct Invite {
     /// Recover a lost or stolen account: revoke its password, devices and apps, and print a new login code
@@ -35,6 +43,9 @@ pub(crate) struct Invite {
     /// How many users may register with the invite
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["back", "undo"], value_parser = clap::value_parser!(u32).range(1..=i64::from(gaggle_base::limits::INVITE_USES_MAX)))]
     uses: u32,
+    /// E-mail an invite to each address in this file, which has one a line
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["back", "undo", "uses"])]
+    email_from: Option<PathBuf>,
     /// Revoke this invite; with --back, revoke this login code
     #[arg(long, value_name = "TEXT", conflicts_with = "days")]
     undo: Option<String>,
@@ -46,6 +57,9 @@ impl CliCommand for Invite {
         as_operator(context, async |session| {
             let until = session.client().time_in(Duration::from_hours(24 * self.days));
             match (&self.undo, &self.back) {
+                (None, None) if let Some(list) = &self.email_from => {
+                    invite_by_mail(context, session, list, self.days).await
+                }
                 (Some(text), back) => end(session, back.as_ref(), text).await,
                 (None, Some(name)) => invite_back(context, session, name, until, &span).await,
                 (None, None) => invite(context, session, self.uses, until, &span).await,
@@ -118,11 +132,46 @@ async fn invite_back(context: &Context, session: &Session, name: &str, until: Wa
     invited.print(context.output, json!({"code": code, "url": url, "until": rfc3339(until)}), &words)
 }
 
-async fn invite(context: &Context, session: &Session, uses: u32, until: Wall, span: &str) -> Result<(), Failure> {
-    if context.topology()?.topology.registration == Registration::Closed {
+fn check_not_closed(context: &Context) -> Result<(), Failure> {
+    let file = context.topology()?;
+    if file.settings.engine.is_sso_only {
+        return Err(Failure::usage("members join with single sign-on, so an invite would not work")
+            .hint("run `gaggle admin create NAME` for anybody else"));
+    }
+    if file.topology.registration == Registration::Closed {
         return Err(Failure::usage("registration is closed on this cluster, even with an invite")
             .hint("run `gaggle config set people.registration invite`"));
     }
+    Ok(())
+}
+
+/// Queues an e-mail to each address of a list. Its job creates the invite.
+async fn invite_by_mail(context: &Context, session: &Session, list: &Path, days: u64) -> Result<(), Failure> {
+    check_not_closed(context)?;
+    let file = context.topology()?;
+    let base = file.page_url(|_| true).filter(|_| file.settings.email.is_some()).ok_or_else(|| {
+        Failure::usage("this site cannot send e-mail")
+            .hint("it needs a gateway, and the settings email.from and email.smtp")
+    })?;
+    let text = text::read_file(list, address_list::BYTES_MAX).map_err(|error| error.to_string());
+    let addresses = text.and_then(|text| address_list::parse(&text));
+    let addresses =
+        addresses.map_err(|error| Failure::usage(format!("nobody was invited from {}: {error}", list.display())))?;
+
+    let client = session.client();
+    for batch in addresses.chunks(QUEUED_AT_ONCE) {
+        let task = |address: &String| Task::Mail(base.clone(), Mail::Invite(address.clone(), days, client.time()));
+        try_join_all(batch.iter().map(|address| client.enqueue(task(address)))).await?;
+    }
+    let count = addresses.len();
+    let invites = if count == 1 { "one invite".to_owned() } else { format!("{count} invites") };
+    context
+        .output
+        .print(json!({"queued": count}), &format!("queued {invites}; `gaggle status` shows an alarm if e-mail fails"))
+}
+
+async fn invite(context: &Context, session: &Session, uses: u32, until: Wall, span: &str) -> Result<(), Failure> {
+    check_not_closed(context)?;
     let text = new_code(4)?;
     let op = Operation::invite(&text, until).map_err(invalid)?;
     let terms = Operation::invite_terms(&text, &InviteTerms { max_uses: uses, note: String::new() });

@@ -1,6 +1,7 @@
 //! Moderation, and what a site shows and shares.
 
 pub(crate) mod admin;
+mod blocklists;
 pub(crate) mod federation;
 pub(crate) mod invite;
 pub(crate) mod report;

@@ -17,6 +17,7 @@ use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::{
     Attachment, Collection, MediaFiles, MediaId, Operation, RecordKey, Value, operator_id, shortcode,
 };
+use gaggle_client::v2::{SitePictures, emoji_category};
 use gaggle_media::{Job, Limits, MediaError, Purpose};
 use gaggle_ops::site_pictures::store;
 
@@ -38,6 +39,29 @@ enum Action {
         name: Hashtag,
         /// A picture, which may be animated
         file: PathBuf,
+        /// The heading under which pickers list it
+        #[arg(long, value_name = "NAME", value_parser = category)]
+        category: Option<String>,
+    },
+    /// Add or replace several emoji, each under the name of its file
+    #[command(after_help = "Example:\n  gaggle emoji import --category Birds birds/*.png")]
+    Import {
+        /// Pictures with names such as goose.png
+        #[arg(required = true)]
+        files: Vec<PathBuf>,
+        /// The heading under which pickers list them
+        #[arg(long, value_name = "NAME", value_parser = category)]
+        category: Option<String>,
+    },
+    /// Put emoji into a category, or with '' into none
+    #[command(after_help = "Example:\n  gaggle emoji category Birds goose duck")]
+    Category {
+        /// The heading under which pickers list them
+        #[arg(value_parser = category)]
+        category: String,
+        /// Their names
+        #[arg(required = true, value_parser = shortcode)]
+        names: Vec<Hashtag>,
     },
     /// List the emoji
     #[command(after_help = "Example:\n  gaggle emoji list")]
@@ -66,19 +90,28 @@ impl CliCommand for Emoji {
     fn run(self, context: &Context) -> Result<(), Failure> {
         let output = context.output;
         as_operator(context, async |session| match self.action {
-            Action::Add { name, file } => {
-                let picture = picture(context, &file, Purpose::Emoji).await?;
-                let fields = json!({"emoji": name, "path": path(&picture.files)});
-                let written = set(session, Collection::Emoji, RecordKey::Tag(name.clone()), Value::of(&picture));
-                written.await?.print(output, fields, &format!("added :{name}:"))
+            Action::Add { name, file, category } => add(context, session, name, &file, category.as_deref()).await,
+            Action::Import { files, category } => {
+                let names = files.iter().map(|file| name_of(file)).collect::<Result<Vec<_>, _>>()?;
+                for (name, file) in names.into_iter().zip(&files) {
+                    add(context, session, name, file, category.as_deref()).await?;
+                }
+                Ok(())
+            }
+            Action::Category { category, names } => {
+                session.client().sort_emoji(&names, &category, None).await?;
+                output.print(json!({"category": category, "emoji": names}), &format!("moved {} emoji", names.len()))
             }
             Action::List => {
-                let all = session.client().site_pictures().await?.emoji;
+                let SitePictures { emoji: all, categories, .. } = session.client().site_pictures().await?;
                 if all.is_empty() {
                     output.aside("no emoji yet; add one with: gaggle emoji add NAME FILE");
                 }
                 all.iter().try_for_each(|(name, files)| {
-                    output.print(json!({"emoji": name, "path": path(files)}), &format!(":{name}:"))
+                    let category =
+                        categories.iter().find(|(_, names)| names.contains(name)).map(|(category, _)| category);
+                    let text = category.map_or(format!(":{name}:"), |category| format!(":{name}: ({category})"));
+                    output.print(json!({"emoji": name, "path": path(files), "category": category}), &text)
                 })
             }
             Action::Remove { name } => {
@@ -88,6 +121,33 @@ impl CliCommand for Emoji {
             }
         })
     }
+}
+
+fn category(typed: &str) -> Result<String, String> {
+    emoji_category(typed).map(|_| typed.to_owned())
+}
+
+/// The shortcode of a file such as `blob-cat.png`.
+fn name_of(file: &Path) -> Result<Hashtag, Failure> {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy().replace(['-', ' '], "_");
+    shortcode(&stem)
+        .map_err(|error| Failure::usage(format!("nothing was added, because of {}: {error}", file.display())))
+}
+
+async fn add(
+    context: &Context,
+    session: &Session,
+    name: Hashtag,
+    file: &Path,
+    category: Option<&str>,
+) -> Result<(), Failure> {
+    let picture = picture(context, file, Purpose::Emoji).await?;
+    let fields = json!({"emoji": name, "path": path(&picture.files)});
+    let written = set(session, Collection::Emoji, RecordKey::Tag(name.clone()), Value::of(&picture)).await?;
+    if let Some(category) = category {
+        session.client().sort_emoji(std::slice::from_ref(&name), category, None).await?;
+    }
+    written.print(context.output, fields, &format!("added :{name}:"))
 }
 
 impl CliCommand for Icon {

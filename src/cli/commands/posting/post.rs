@@ -29,7 +29,7 @@ use gaggle_base::id::{Language, RequestId};
 use gaggle_base::topology::AckLevel;
 use gaggle_base::{convert, limits};
 use gaggle_client::text::{Syntax, remote_mentions};
-use gaggle_client::v2::{Attachment, NewPost, Operation, Timeline, Visibility};
+use gaggle_client::v2::{Attachment, NewPost, Operation, ReplyPolicy, Timeline, Visibility};
 use gaggle_client::{ErrorCode, PostId, Presentation};
 
 /// The most posts in flight. It is high enough that they share syncs, and below a connection's limit of requests.
@@ -84,7 +84,7 @@ pub(crate) struct Labels {
     flags: Flags,
 }
 
-// `--members-only` and `--markdown`.
+// `--members-only`, `--markdown` and `--replies`.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 struct Flags {
@@ -94,6 +94,13 @@ struct Flags {
     /// Read the text as Markdown
     #[arg(long)]
     markdown: bool,
+    /// Who may reply, besides the users it mentions: public, followers, following, mentioned or author; join several with commas
+    #[arg(long, value_name = "WHO", value_parser = reply_policy)]
+    replies: Option<ReplyPolicy>,
+}
+
+fn reply_policy(typed: &str) -> Result<ReplyPolicy, String> {
+    ReplyPolicy::named(typed.split(','))
 }
 
 impl Flags {
@@ -103,6 +110,7 @@ impl Flags {
             local_only: self.members_only.then_some(true),
             members_only: self.members_only.then_some(true),
             is_markdown: self.markdown.then_some(true),
+            reply_policy: self.replies,
             ..NewPost::new(text)
         }
     }

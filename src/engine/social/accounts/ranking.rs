@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::profile;
 use crate::replica::keys;
 use crate::replica::rows::{Rows, Table, Walk};
+use crate::social::auth::devices;
 use crate::social::moderation;
 use crate::social::moderation::newcomers::Newcomers;
 use crate::social::tables::derived::{Derived, Index};
@@ -100,6 +101,6 @@ pub(crate) fn is_discoverable(viewer: &Viewer<'_>, user: UserId) -> bool {
     let has_left = preferences.is_ok_and(|preferences| preferences["discoverable"] == false);
     !has_left
         && !moderation::is_silenced(viewer.view.rows, user)
-        && !moderation::is_disabled(viewer.view.rows, user)
+        && !devices::is_barred(viewer.view.rows, user)
         && profile::registration(viewer.view, user).is_some_and(|(_, row)| !row.is_remote())
 }

@@ -1,6 +1,7 @@
 //! Accounts as moderators see them: the public profile, also while it is suspended.
 
 use crate::social::accounts::{profile, ranking};
+use crate::social::auth::devices;
 use crate::social::moderation::{self, roles};
 use crate::social::tables::journal::Pager;
 use crate::social::tables::view::View;
@@ -17,7 +18,7 @@ use gaggle_protocol::model::users::admin::AccountFilter;
 pub(super) fn read(view: View<'_>, user: UserId) -> Option<AccountView> {
     moderation::check_not_deleted(view.rows, user).ok()?;
     let mut profile = profile::read_unmoderated(&Viewer::any(view, Admitted::Member), user)?;
-    profile.disabled = moderation::is_disabled(view.rows, user).then_some(true);
+    profile.disabled = devices::is_barred(view.rows, user).then_some(true);
     Some(AccountView { profile, is_suspended: moderation::is_suspended(view.rows, user) })
 }
 
@@ -38,7 +39,7 @@ pub(super) fn matches(view: View<'_>, filter: &AccountFilter, user: UserId) -> b
     let has_part = |part: &str| fold(&view.text(user, Collection::DisplayName)).contains(&*fold(part));
     filter.is_suspended.is_none_or(|wanted| wanted == moderation::is_suspended(view.rows, user))
         && filter.is_silenced.is_none_or(|wanted| wanted == moderation::is_silenced(view.rows, user))
-        && filter.is_disabled.is_none_or(|wanted| wanted == moderation::is_disabled(view.rows, user))
+        && filter.is_disabled.is_none_or(|wanted| wanted == devices::is_barred(view.rows, user))
         && filter.roles.as_ref().is_none_or(|any| roles::of(view, user).is_some_and(|role| any.contains(&role)))
         && filter.display_name.as_deref().is_none_or(has_part)
 }

@@ -1,5 +1,5 @@
 //! The writes that an admitted request implies: the evidence of a report, the end of a blocked follow, the uploads that a delete keeps, the
-//! withdrawal of a scheduled post, the exclusions that a restricted post names, the mark of a post that is sent again, the
+//! withdrawal of a scheduled post, a post's limit on replies, the exclusions that a restricted post names, the mark of a post that is sent again, the
 //! notices of a late act, the activities for other servers, and the holds on remote accounts.
 //!
 //! Each is an entry of its own, in the request's transaction. They precede the request's entry, so its acknowledgement covers
@@ -14,9 +14,9 @@ use crate::social::federation::accounts;
 use crate::social::federation::outgoing::{outbox, reach, rejections};
 use crate::social::moderation::evidence;
 use crate::social::notifications::{late, site};
-use crate::social::posts::exclusion_tree;
 use crate::social::posts::uploads::redraft;
 use crate::social::posts::withdrawal;
+use crate::social::posts::{exclusion_tree, reply_limits};
 use crate::social::tables::schema::{self, Entry};
 use crate::social::tables::topic::Topic;
 use crate::social::tables::{given_id, names, records, remote};
@@ -59,6 +59,10 @@ pub(crate) fn records(
         {
             let part = |key| Record { collection: Collection::RemotePart, key: RecordKey::Id(key), value: Value::Off };
             (post.author, of_records(remote::parts_of(cx.rows, post).into_iter().map(part).collect()))
+        }
+        (Operation::Post(request), Payload::Post(post)) => {
+            let id = PostId { author: cx.user, request: withdrawal::post_id(cx) };
+            (cx.user, of_records(Vec::from_iter(reply_limits::of_new(cx, request, id, post.visibility()))))
         }
         (_, Payload::Record(report)) if report.collection == Collection::Report => {
             (operator_id(), of_records(evidence::capture(cx, report)))

@@ -1,6 +1,6 @@
 //! Credentials, invites, sign-ups and OAuth apps.
 
-use super::{invites, recovery};
+use super::{invites, recovery, sso};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::{Rows, Table, Walk};
 use crate::social::declaration::prelude::*;
@@ -65,10 +65,10 @@ fn admit_password(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 
     // The user may have chosen another password while a gateway was checking the former one.
     let has_former = || super::devices::password(cx.rows, cx.user).is_some_and(|stored| is_bcrypt(stored.as_str()));
-    if *cx.id == derived_id(REHASH, cx.user) && !has_former() {
-        return Err(bad_request("this password was changed meanwhile"));
+    if *cx.id != derived_id(REHASH, cx.user) {
+        return sso::check_may_use_password(cx, cx.user);
     }
-    Ok(())
+    if has_former() { Ok(()) } else { Err(bad_request("this password was changed meanwhile")) }
 }
 
 fn admit_second_factor(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {

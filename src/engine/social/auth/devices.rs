@@ -8,7 +8,7 @@
 mod tests;
 
 use super::invites::{self, last_lockout};
-use super::totp;
+use super::{sso, totp};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{Rows, Walk};
@@ -17,7 +17,7 @@ use crate::social::dates;
 use crate::social::moderation;
 use crate::social::tables::derived::{Derived, Index};
 use crate::social::tables::{names, records};
-use gaggle_base::error::{ErrorCode, Refusal};
+use gaggle_base::error::{ErrorCode, Reason, Refusal};
 use gaggle_base::id::{PostText, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
@@ -57,8 +57,18 @@ pub(crate) fn authenticate(rows: &dyn Rows, key: UserId) -> Result<UserId, Refus
         return Ok(key);
     }
     let user = active_holder(rows, key)?;
-    moderation::check_enabled(rows, user)?;
+    check_enabled(rows, user)?;
     Ok(user)
+}
+
+/// Whether staff have disabled an account's login, or the provider for single sign-on no longer confirms it.
+pub(crate) fn is_barred(rows: &dyn Rows, user: UserId) -> bool {
+    check_enabled(rows, user).is_err()
+}
+
+fn check_enabled(rows: &dyn Rows, user: UserId) -> Result<(), Refusal> {
+    moderation::check_enabled(rows, user)?;
+    if sso::is_paused(rows, user) { Err(Reason::AccessPaused.into()) } else { Ok(()) }
 }
 
 /// The active account that has a key, even if its login is disabled.
@@ -178,6 +188,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             }
             if request.collection == Collection::Password {
                 check_password(cx, user, code)?;
+                sso::check_may_use_password(cx, user)?;
             } else if !is_offered(cx, user, code) {
                 return Err(wrong_code());
             }
@@ -194,7 +205,9 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
             }
             // Only the caller's own key can be the last one: after revoking any other key, the caller still has this
             // one.
-            let may_be_last = *key == UserId::of(&cx.key) && password(cx.rows, cx.user).is_none();
+            let may_be_last = *key == UserId::of(&cx.key)
+                && password(cx.rows, cx.user).is_none()
+                && !sso::is_member(cx.rows, cx.user);
             if may_be_last && !cx.is_import() && all(cx.rows, cx.user).nth(1).is_none() {
                 return reject(ErrorCode::Oneself, "this is your only device: add another one first");
             }
@@ -206,7 +219,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &Record<String>) -> Result<Record,
 
 /// A suspended user may log in at a gateway, in order to appeal, export or leave, but may not authorize an app.
 fn check_login(cx: Context<'_>, user: UserId, code: &str) -> Result<(), Refusal> {
-    moderation::check_enabled(cx.rows, user)?;
+    check_enabled(cx.rows, user)?;
     if cx.rules.source == Source::Gateway && !code.starts_with(GRANT) {
         return moderation::check_not_locked(cx.rows, user);
     }
@@ -242,7 +255,8 @@ fn is_offered(cx: Context<'_>, user: UserId, code: &str) -> bool {
                 && row.is_valid_at(dates::of(cx.rows, at.hlc), limits::DEVICE_CODE_MAX, cx.wall)
                 && !is_outdated(cx, user, code, at)
         });
-    *cx.id == code_id(hash) && (is_offered || invites::is_recovery_code(cx, user, code))
+    *cx.id == code_id(hash)
+        && (is_offered || invites::is_recovery_code(cx, user, code) || sso::is_proof(cx, user, code))
 }
 
 /// Whether a device was revoked or the password changed after a code was offered. That invalidates the code, because an

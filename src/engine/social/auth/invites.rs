@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::time::Duration;
 
-use super::issuers;
+use super::{issuers, sso};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
 use crate::replica::rows::{self, Rows, Table, Walk};
@@ -78,6 +78,11 @@ pub(super) fn is_recovery_code(cx: Context<'_>, user: UserId, code: &str) -> boo
 /// Rejects a registration that the topology does not allow.
 pub(crate) fn check_registration(cx: Context<'_>, text: Option<&PostText>) -> Result<(), Refusal> {
     let reject = |message: &str| Err(Refusal::new(ErrorCode::NotInvited, message));
+    if sso::is_vouched_for(cx.rows, cx.user) {
+        return Ok(());
+    }
+    sso::check_others_may_join(cx)?;
+
     // A gateway registers an approved sign-up with an invite of its own.
     let needs_approval = !cx.is_import() && cx.view().is_on(operator_id(), Collection::SignUpApproval, &RecordKey::Own);
     let hash = match (cx.rules.registration, text) {

@@ -8,6 +8,7 @@ pub(crate) mod devices;
 pub(crate) mod invites;
 pub(crate) mod issuers;
 pub(crate) mod recovery;
+pub(crate) mod sso;
 pub(crate) mod totp;
 
 #[cfg(test)]

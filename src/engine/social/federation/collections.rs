@@ -6,6 +6,7 @@ use crate::social::declaration::prelude::*;
 use crate::social::tables::records;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::blocklist::{Blocklist, ListedBlock};
 use gaggle_protocol::model::consent::Stamps;
 use gaggle_protocol::model::delivery::{DeferredPart, DeliveryRetry};
 use gaggle_protocol::model::federation::{DomainRule, FederationSite, Outgoing, ServerStatus};
@@ -21,6 +22,8 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
         .verb("federate", "federated")
         .flags(&[ConfiguresHosts]),
     declare(Collection::DomainRule, Id, typed::<DomainRule>(), Operators, Cluster, WithSite),
+    declare(Collection::Blocklist, Id, typed::<Blocklist>(), Operators, Cluster, WithSite),
+    declare(Collection::ListedBlock, Id, typed::<ListedBlock>(), Operators, Cluster, WithSite),
     declare(Collection::Outbox, Id, large::<Outgoing>(), Operators, Cluster, WithSite).flags(&[
         Listed,
         ConfiguresHosts,

@@ -14,6 +14,7 @@ pub(crate) mod marks;
 pub(crate) mod polls;
 pub(crate) mod publish;
 pub(crate) mod quotes;
+pub(crate) mod reply_limits;
 pub(crate) mod revise;
 pub(crate) mod scheduled;
 pub(crate) mod thread;

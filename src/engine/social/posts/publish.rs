@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use super::{audience, federated};
+use super::{audience, federated, reply_limits};
 use crate::replica::rows::Rows;
 use crate::social::accounts::{namesakes, profile};
 use crate::social::blocks;
@@ -43,7 +43,7 @@ pub(crate) fn admit(cx: Context<'_>, request: &NewPost) -> Result<Post, Refusal>
         |parent: &&PostId| !(cx.is_import() || (cx.is_remote() && names::is_remote(cx.rows, parent.author)));
     let parent = request.reply_to.as_ref().filter(is_checked);
     parent.map_or(Ok(()), |parent| check_target(cx, parent).and_then(|()| check_thread(cx, parent)))?;
-    parent.map_or(Ok(()), |parent| check_consent(cx, parent, Interaction::Reply, "reply to"))?;
+    reply_limits::check(cx, request, parent)?;
     if request.former.is_some() && !cx.is_import() {
         return Err(bad_request("only a takeover gives a post a former id"));
     }

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
+use crate::social::blocks;
 use crate::social::moderation::Hidden;
 use crate::social::tables::by_time;
 use crate::social::tables::derived::Derived;
@@ -82,7 +83,12 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
     let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
     let interests = Interests::new(view, viewer.user);
     let hidden = Hidden::new(view.rows);
-    let wanted = ids.iter().filter(|id| *id == post || !interests.hides(id.author));
+    let mut blockers = Blockers::new(view, ids.last().unwrap_or(post).author);
+    let parents_above = ids.iter().skip(1).map(Some).chain([None]);
+    let wanted = ids.iter().zip(parents_above).filter(|(id, parent)| {
+        *id == post || !(interests.hides(id.author) || parent.is_some_and(|parent| blockers.ban(parent, id.author)))
+    });
+    let wanted = wanted.map(|(id, _)| id);
     let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
     let mut parents: BTreeMap<PostId, PostId> = ids.iter().cloned().zip(ids.iter().skip(1).cloned()).collect();
     let mut deleted_left = limits::THREAD_REPLIES_MAX;
@@ -111,6 +117,7 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
             let is_sought = reply.user == post.author || !reply.subject.is_empty();
             let is_hidden = interests.hides(reply.user)
                 || hidden.has_account(reply.user)
+                || blockers.ban(&id, reply.user)
                 || (!is_sought && interests.is_limited(reply.user));
             let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
             parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));
@@ -132,6 +139,31 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
         bridge_gaps(posts, &parents);
     }
     Ok(response)
+}
+
+/// The authors whose blocks take replies out of a thread for every reader: that of its first post, and that of a reply's
+/// parent.
+struct Blockers<'a> {
+    view: View<'a>,
+    first: UserId,
+    /// Whether each author has ever blocked. Few have, and the replies to the others need no lookup.
+    has_blocked: BTreeMap<UserId, bool>,
+}
+
+impl<'a> Blockers<'a> {
+    fn new(view: View<'a>, first: UserId) -> Self {
+        Self { view, first, has_blocked: BTreeMap::new() }
+    }
+
+    fn ban(&mut self, parent: &PostId, replier: UserId) -> bool {
+        let view = self.view;
+        // Whoever began the thread stays in it.
+        replier != self.first
+            && [self.first, parent.author].into_iter().any(|author| {
+                *self.has_blocked.entry(author).or_insert_with(|| blocks::has_any(view, author))
+                    && blocks::is_blocking(view, author, replier)
+            })
+    }
 }
 
 /// Gives each post whose parent is missing from the list its nearest ancestor in it.

@@ -1,21 +1,36 @@
-//! Applies the interaction policies of remote posts, and finds out whether a quote has its approval.
+//! Applies the interaction policies of posts, and finds out whether a quote has its approval.
 
 use crate::replica::rows::Rows;
 use crate::social::tables::follows::Follows;
 use crate::social::tables::posts::{self, PostRow};
 use crate::social::tables::view::View;
-use crate::social::tables::{names, remote};
+use crate::social::tables::{names, records, remote};
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, Stamps};
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
 use gaggle_protocol::model::posts::quote::QuotePolicy;
+use gaggle_protocol::model::posts::reply_policy::{ReplyBarrier, ReplyPolicy};
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::PostView;
 
 fn rule(rows: &dyn Rows, post: &PostId, interaction: Interaction) -> Option<InteractionRule> {
-    remote::state(rows, post).rules.into_iter().find(|rule| rule.interaction == interaction)
+    let own = (interaction == Interaction::Reply).then(|| own_reply_policy(rows, post)).flatten();
+    let own =
+        own.map(|policy| InteractionRule { interaction, automatic: policy.groups().to_vec(), manual: Vec::new() });
+    own.or_else(|| remote::state(rows, post).rules.into_iter().find(|rule| rule.interaction == interaction))
+}
+
+/// The limit on the replies to a local post.
+pub(super) fn own_reply_policy(rows: &dyn Rows, post: &PostId) -> Option<ReplyPolicy> {
+    let (_, row) = records::last(rows, post.author, Collection::ReplyPolicy, &RecordKey::Post(post.clone()))?;
+    row.record.value.get::<ReplyPolicy>()?.limit()
+}
+
+/// Who may reply to a remote post with these rules without approval, unless everybody may.
+pub(super) fn reply_policy_in(rules: &[InteractionRule]) -> Option<ReplyPolicy> {
+    ReplyPolicy::of(&rules.iter().find(|rule| rule.interaction == Interaction::Reply)?.automatic).limit()
 }
 
 fn includes(rows: &dyn Rows, groups: &[Group], author: UserId, user: UserId) -> bool {
@@ -28,18 +43,36 @@ fn includes(rows: &dyn Rows, groups: &[Group], author: UserId, user: UserId) -> 
     })
 }
 
-/// Whether a local account may interact with a post, at once or with approval. An account that the post mentions or
-/// replies to may always reply.
+/// Whether an account may interact with a post, at once or with approval.
 pub(crate) fn allows(rows: &dyn Rows, post: &PostId, interaction: Interaction, user: UserId) -> bool {
-    let addresses = |row: PostRow<'_>| {
-        row.reply_to.is_some_and(|parent| parent.author == user)
-            || row.extension.federated.is_some_and(|one| one.mentions.contains(&user))
+    barrier(rows, post, interaction, user) != Some(ReplyBarrier::Denied)
+}
+
+/// What keeps an account from simply interacting with a post.
+pub(super) fn barrier(rows: &dyn Rows, post: &PostId, interaction: Interaction, user: UserId) -> Option<ReplyBarrier> {
+    let rule = rule(rows, post, interaction).filter(|_| user != post.author)?;
+    if includes(rows, &rule.automatic, post.author, user)
+        || (interaction == Interaction::Reply && is_addressed(rows, post, user))
+    {
+        return None;
+    }
+    Some(if includes(rows, &rule.manual, post.author, user) { ReplyBarrier::Approval } else { ReplyBarrier::Denied })
+}
+
+/// Whether a post mentions an account or replies to it. That account may always reply.
+fn is_addressed(rows: &dyn Rows, post: &PostId, user: UserId) -> bool {
+    let Some((_, row)) = posts::find(rows, post) else { return false };
+    let Some(PostRow { text, reply_to, extension, .. }) = PostRow::decode(&row) else { return false };
+    let is_named_here = || match &extension.restriction {
+        Some(restriction) => restriction.named().any(|named| named == user),
+        None => {
+            let mut mentions = extension.written(text).mentions().take(limits::POST_TOPICS_MAX);
+            mentions.any(|name| names::resolve_name(rows, name) == Some(user))
+        }
     };
-    let is_addressed = || posts::find(rows, post).is_some_and(|(_, row)| PostRow::decode(&row).is_some_and(addresses));
-    rule(rows, post, interaction).is_none_or(|rule| {
-        includes(rows, &[rule.automatic, rule.manual].concat(), post.author, user)
-            || (interaction == Interaction::Reply && is_addressed())
-    })
+    reply_to.is_some_and(|parent| parent.author == user)
+        || extension.federated.as_ref().is_some_and(|one| one.mentions.contains(&user))
+        || (!extension.is_remote() && is_named_here())
 }
 
 /// Whether a post's server knows requests to quote it. GoToSocial does not, and its error 500 would delay all that the

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::access::Viewer;
+use super::admitted::Admitted;
 use super::consent::{self, Consent};
 use super::rendered::Rendered;
 use super::{embeds, mutes};
@@ -20,12 +21,14 @@ use crate::social::tables::view::View;
 use crate::social::tables::{boosts, given_id, remote};
 use gaggle_base::id::{Seq, UserId, VersionVector};
 use gaggle_protocol::model::collection::Collection;
+use gaggle_protocol::model::consent::Interaction;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::evidence::Evidence;
 use gaggle_protocol::model::posts::poll::PollView;
 use gaggle_protocol::model::posts::post::{PostId, Restriction};
 use gaggle_protocol::model::posts::preview::link_of;
 use gaggle_protocol::model::posts::quote::{QuotePolicy, QuoteState};
+use gaggle_protocol::model::posts::reply_policy::ReplyBarrier;
 use gaggle_protocol::model::record::RecordKey;
 use gaggle_protocol::model::requests::response::{PostDetails, PostView, Quote, shown_text};
 use gaggle_protocol::model::text::Syntax;
@@ -62,8 +65,17 @@ impl Viewer<'_> {
             details.quote = Some(self.reveal_quote(*quoted));
         }
 
+        post.details.reply_barrier = self.reply_barrier(&post);
         self.subtract_unseen(&mut post);
         Some(post)
+    }
+
+    fn reply_barrier(&self, post: &PostView) -> Option<ReplyBarrier> {
+        if self.admitted() != Admitted::Member {
+            return Some(ReplyBarrier::Denied);
+        }
+        post.details.reply_policy?;
+        consent::barrier(self.view.rows, &post.post_id(), Interaction::Reply, self.user)
     }
 
     /// The post of an item, if the viewer may read it, without its counts, parent and quote. It is for planning a write.
@@ -254,7 +266,7 @@ impl<'a> Renderer<'a> {
         Rendered { post, parent_restriction, quoted }
     }
 
-    /// Adds poll results, the quote policy and the link preview.
+    /// Adds poll results, the policies and the link preview.
     fn add_embeds(&mut self, post: &mut PostView) {
         let rows = self.view.rows;
         let id = post.post_id();
@@ -274,6 +286,7 @@ impl<'a> Renderer<'a> {
         if let Some(content) = details.federated.as_mut().and_then(|federated| federated.remote.as_mut()) {
             embeds::mark_loops(rows, &id, &mut content.media);
         }
+        details.reply_policy = consent::own_reply_policy(rows, &id);
         details.quote_policy = Some(match details.restriction {
             Some(_) => QuotePolicy::Nobody,
             None => embeds::quote_policy(rows, &id, details.quote_policy),
@@ -291,6 +304,7 @@ impl<'a> Renderer<'a> {
         post.details.replies = replies;
         if post.details.remote().is_some() {
             let origin = remote::state(rows, &post.post_id());
+            post.details.reply_policy = consent::reply_policy_in(&origin.rules);
             post.details.likes = likes.saturating_add(origin.likes.unwrap_or(0));
             post.details.boosts = boosts.saturating_add(origin.boosts.unwrap_or(0));
             post.details.replies = replies.max(origin.replies.unwrap_or(0));

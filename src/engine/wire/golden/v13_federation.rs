@@ -4,7 +4,7 @@ use super::{Sample, check, sample};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_protocol::model::collection::Collection;
-use gaggle_protocol::model::consent::{Group, Interaction, InteractionRule, QuoteDecision, Stamps};
+use gaggle_protocol::model::consent::{Decision, Group, Interaction, InteractionRule, Stamps};
 use gaggle_protocol::model::federation::{
     AccountState, Activity, Arrival, FederationQuery, Outgoing, Received, Registration, RemoteDraft,
 };
@@ -102,11 +102,12 @@ fn responses() -> Vec<Sample> {
 #[test]
 fn federation_in_version_13_has_its_golden_bytes() {
     use Collection::{EditNotification, FormerFollower, ScreenedFollow, VerifiedLinks};
-    let decision = QuoteDecision { request: "r".into(), quoting: "a".into(), quoted: "b".into(), stamp: some("s") };
+    let decision =
+        Decision { request: "r".into(), post: "a".into(), target: "b".into(), stamp: some("s"), is_reply: None };
     let activities = [
         Activity::PollCounts(post()),
         Activity::QuoteRequest(post()),
-        Activity::QuoteDecision(Box::new(decision)),
+        Activity::Decision(Box::new(decision)),
         Activity::RevokeQuote(post()),
     ];
     let delete = Outgoing {

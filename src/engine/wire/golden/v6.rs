@@ -115,7 +115,11 @@ fn files() -> Vec<Sample> {
     let content = Content { hash, bytes: 300 };
     let original = Some(FileRef { hash, bytes: 300, content_type: "image/png".into() });
     let files = MediaFiles { id, original, preview: None };
-    let site = SitePictures { icon: Some(files.clone()), emoji: [("goose".to_owned(), files.clone())].into() };
+    let site = SitePictures {
+        icon: Some(files.clone()),
+        emoji: [("goose".to_owned(), files.clone())].into(),
+        ..SitePictures::default()
+    };
     let value = Value::of(&Attachment::new(files));
     let record = |collection: Collection, key| {
         sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value: value.clone() }))

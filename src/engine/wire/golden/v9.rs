@@ -58,7 +58,7 @@ fn commands() -> Vec<Sample> {
         perform("Write", Action::Operations(ops())),
         perform("Publish", Action::Publish(draft.clone())),
         perform("Schedule", Action::Schedule(draft, Wall(400))),
-        perform("Edit", Action::Edit(revision(Some("hé")), media, Some(QuotePolicy::Nobody))),
+        perform("Edit", Action::Edit(revision(Some("hé")), media, Some(QuotePolicy::Nobody), None)),
         perform("Vote", Action::Vote(at(), Scope::All, vec![0, 2])),
         perform("Mark", Action::Mark(at(), Scope::Public, Collection::Like, Value::On)),
         perform("Block", Action::Block("ann".into())),

@@ -5,7 +5,12 @@ use std::collections::BTreeMap;
 use minicbor::{Decode, Encode};
 
 use super::files::MediaFiles;
+use crate::model::record::Value;
+use gaggle_base::convert::plain;
 use gaggle_base::id::Hashtag;
+
+/// The most characters in the name of a category of emoji.
+pub const CATEGORY_CHARS_MAX: usize = 40;
 
 /// The site's icon and custom emoji. Their files belong to the operators' account.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
@@ -17,6 +22,10 @@ pub struct SitePictures {
     /// The emoji by shortcode. An animated one has its first frame as its preview.
     #[n(1)]
     pub emoji: BTreeMap<String, MediaFiles>,
+    /// The shortcodes of the emoji in each category.
+    #[n(2)]
+    #[cbor(default, skip_if = "BTreeMap::is_empty")]
+    pub categories: BTreeMap<String, Vec<String>>,
 }
 
 /// Parses the name of an emoji, with or without its colons, into the key of its record. Case is ignored.
@@ -29,4 +38,13 @@ pub fn shortcode(text: &str) -> Result<Hashtag, &'static str> {
         .ok()
         .filter(|_| name.is_ascii() && (2..=32).contains(&name.len()))
         .ok_or("the name of an emoji has 2 to 32 of the characters a-z, 0-9 and _, including a letter")
+}
+
+/// The value that puts an emoji into the category with this name. An empty name takes it out.
+pub fn category(typed: &str) -> Result<Value, String> {
+    let name = Vec::from_iter(plain(typed).split_whitespace().map(str::to_owned)).join(" ");
+    if name.chars().count() > CATEGORY_CHARS_MAX {
+        return Err(format!("the name of a category has at most {CATEGORY_CHARS_MAX} characters"));
+    }
+    if name.is_empty() { Ok(Value::Off) } else { name.parse().map(Value::Text).map_err(|error| format!("{error}")) }
 }

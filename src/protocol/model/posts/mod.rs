@@ -9,3 +9,4 @@ pub mod poll;
 pub mod post;
 pub mod preview;
 pub mod quote;
+pub mod reply_policy;

@@ -9,6 +9,7 @@ pub use super::audience::{Audience, Extent, Restriction, Visibility};
 pub use super::conversation::ConversationId;
 use super::poll::Poll;
 use super::quote::QuotePolicy;
+use super::reply_policy::ReplyPolicy;
 use crate::model::media::attachment::{self, Attachment};
 use crate::model::media::files::{MediaFiles, MediaId};
 use crate::model::remote::Federated;
@@ -120,6 +121,9 @@ pub struct NewPost {
     /// Who may quote it; `None` means the author's default.
     #[n(52)]
     pub quote_policy: Option<QuotePolicy>,
+    /// Who may reply to it; `None` means the author's default. Since cluster version 18.
+    #[n(53)]
+    pub reply_policy: Option<ReplyPolicy>,
     /// Another name of [`Self::members_only`].
     #[n(241)]
     pub local_only: Option<bool>,
@@ -155,6 +159,7 @@ impl NewPost {
             poll: None,
             quote: None,
             quote_policy: None,
+            reply_policy: None,
             local_only: None,
             federated: None,
             app: None,

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | publish | resolves the parent, the quote and the uploads, stores the post and ends the uploads | the post |
 //! | schedule | does the same for a scheduled post and its attachments | |
-//! | edit | resolves the uploads, stores the revision and the quote policy, and ends the uploads | the post |
+//! | edit | resolves the uploads, stores the revision and the policies, and ends the uploads | the post |
 //! | vote, mark | resolves the post, and stores a vote, like, bookmark or pin | the post |
 //! | update profile | stores texts and pictures, and the settings that differ | the profile |
 //! | boost | decides the boost's visibility, and stores both | the boost |
@@ -32,6 +32,7 @@ use crate::model::media::attachment::Attachment;
 use crate::model::media::files::MediaId;
 use crate::model::posts::post::{NewPost, PostId, Revision, Visibility};
 use crate::model::posts::quote::QuotePolicy;
+use crate::model::posts::reply_policy::ReplyPolicy;
 use crate::model::record::Value;
 use crate::model::users::admin::Event;
 use crate::model::users::personal::FilterSettings;
@@ -60,9 +61,9 @@ pub enum Action {
     /// Schedules a post for a time.
     #[n(2)]
     Schedule(#[n(0)] Draft, #[n(1)] Wall),
-    /// Edits a post, replaces its attachments and perhaps its quote policy, and returns it.
+    /// Edits a post, replaces its attachments and perhaps its policies for quotes and replies, and returns it.
     #[n(3)]
-    Edit(#[n(0)] Revision, #[n(1)] Vec<MediaChoice>, #[n(2)] Option<QuotePolicy>),
+    Edit(#[n(0)] Revision, #[n(1)] Vec<MediaChoice>, #[n(2)] Option<QuotePolicy>, #[n(3)] Option<ReplyPolicy>),
     /// Votes for options of a poll, and returns its post, which must be in the scope.
     #[n(4)]
     Vote(#[n(0)] PostRef, #[n(1)] Scope, #[n(2)] Vec<u32>),

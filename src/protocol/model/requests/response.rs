@@ -13,6 +13,7 @@ use crate::model::posts::poll::PollView;
 use crate::model::posts::post::{Audience, ConversationId, Extent, PostId, Presentation, Restriction, Visibility};
 use crate::model::posts::preview::LinkPreview;
 use crate::model::posts::quote::{QuotePolicy, QuoteState};
+use crate::model::posts::reply_policy::{ReplyBarrier, ReplyPolicy};
 use crate::model::record::{RecordKey, Value};
 use crate::model::remote::{FederatedView, RemoteContent};
 use crate::model::text::{Format, Markup, NO_TEXT, Part, Syntax, Written};
@@ -129,6 +130,12 @@ pub struct PostDetails {
     /// The preview of its first link.
     #[n(55)]
     pub preview: Option<Box<LinkPreview>>,
+    /// Who may reply, unless all its readers may.
+    #[n(56)]
+    pub reply_policy: Option<ReplyPolicy>,
+    /// Set unless the viewer can simply reply.
+    #[n(57)]
+    pub reply_barrier: Option<ReplyBarrier>,
     /// Its dates, where they differ from the times in its timestamps.
     #[n(150)]
     pub dates: Option<Box<PostDates>>,

@@ -54,6 +54,15 @@ pub struct SignUp {
     pub device: String,
 }
 
+/// An account that staff have created. The record key is its id, and the record precedes its registration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(map)]
+pub struct CreatedAccount {
+    /// A bot may have a password even where members may not.
+    #[n(0)]
+    pub is_bot: bool,
+}
+
 /// The secret that an account shares with its authenticator app. It has no `Debug`.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 #[cbor(map)]

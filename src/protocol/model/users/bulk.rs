@@ -27,6 +27,9 @@ pub enum Measure {
     /// Discards sign-ups that await approval.
     #[n(4)]
     Reject,
+    /// Bars the logins of local accounts. Since cluster version 18.
+    #[n(5)]
+    Disable,
 }
 
 impl Measure {
@@ -38,6 +41,7 @@ impl Measure {
             Self::Unsuspend => "unsuspend_account",
             Self::Unsilence => "unsilence_account",
             Self::Reject => "reject_account",
+            Self::Disable => "disable_account",
         }
     }
 }
@@ -128,10 +132,14 @@ pub enum Skip {
     /// It has no sanction that staff could lift.
     #[n(4)]
     Unsanctioned,
+    /// It has no login to bar: it is disabled already, or at another server.
+    #[n(5)]
+    NoLogin,
 }
 
 impl Skip {
-    pub const ALL: [Self; 5] = [Self::Role, Self::Deleted, Self::Locked, Self::Overruled, Self::Unsanctioned];
+    pub const ALL: [Self; 6] =
+        [Self::Role, Self::Deleted, Self::Locked, Self::Overruled, Self::Unsanctioned, Self::NoLogin];
 
     /// The key of the accounts that were skipped for this reason in the part that starts at a position.
     pub fn key(self, action: UserId, start: u32) -> UserId {

@@ -16,6 +16,7 @@ pub mod sanction;
 pub mod selection;
 pub mod sign_up_guards;
 pub mod site_notice;
+pub mod sso;
 pub mod standing;
 pub mod strike;
 pub(crate) mod totp;

@@ -7,6 +7,7 @@ use crate::error::{ApiError, ApiResult};
 use crate::federation::accounts::{self, Remote, Source};
 use crate::federation::drafts::Via;
 use crate::federation::fetch::Fetcher;
+use crate::federation::reply_limits;
 use crate::federation::site::{Site, unless_permanent};
 use crate::federation::{consent, posts};
 use gaggle_base::id::UserId;
@@ -96,6 +97,10 @@ pub(crate) async fn apply(
             return Box::pin(consent::decide(fetcher, sender, activity, object, instrument))
                 .await
                 .map(|()| Applied::Done);
+        }
+        Kind::ReplyRequest { object, instrument } => {
+            let decided = Box::pin(reply_limits::decide(fetcher, sender, activity, object, instrument)).await;
+            return decided.map(|()| Applied::Done);
         }
         Kind::Move { .. } | Kind::Unsupported(_) => None,
     };
@@ -189,7 +194,12 @@ pub(crate) async fn post(
         let local = named.filter_map(|uri| Object::of_local_uri(site.base(), uri.as_str())?.into_account());
         known.add_accounts(local.take(limits::POST_RECIPIENTS_MAX));
     }
-    posts::store(fetcher, author, note, known, via).await.map(|()| Applied::Done)
+    let parent = known.parent.clone().filter(|_| matches!(via, Via::Create));
+    let stored = posts::store(fetcher, author, note, known, via).await;
+    if let Some(parent) = parent {
+        Box::pin(reply_limits::respond_to_create(site, author, note, &parent, &stored)).await?;
+    }
+    stored.map(|()| Applied::Done)
 }
 
 /// The post that an activity boosts. A group announces the activities of its members.

@@ -118,7 +118,9 @@ impl<'a> Targets<'a> {
         match &activity.kind {
             Kind::Follow(uri) | Kind::Block(uri) => Self { post: None, accounts: vec![uri] },
             Kind::Flag { objects, .. } => Self { post: None, accounts: objects.iter().collect() },
-            Kind::Like(uri) | Kind::QuoteRequest { object: uri, .. } => post(Some(uri.as_str())),
+            Kind::Like(uri) | Kind::QuoteRequest { object: uri, .. } | Kind::ReplyRequest { object: uri, .. } => {
+                post(Some(uri.as_str()))
+            }
             Kind::Announce(_) => post(activities::boosted(activity).map(Url::as_str)),
             Kind::Accept(object) | Kind::Reject(object) => post(object.id().map(|id| consent::subject(id.as_str()).0)),
             Kind::Undo(object) => {

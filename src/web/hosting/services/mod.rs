@@ -9,7 +9,9 @@ pub(crate) mod smtp;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::server::state::Gateway;
+use crate::outbound::{Fetched, OutboundError};
+use crate::server::state::{Gateway, SERVICES};
+use gaggle_base::convert::plain;
 use gaggle_base::id::UserId;
 use gaggle_base::time::Wall;
 use gaggle_client::Alarm;
@@ -23,16 +25,20 @@ pub(crate) enum Service {
     Mail,
     Push,
     Deliveries,
+    SingleSignOn,
+    Translation,
 }
 
 impl Service {
-    const ALL: [Self; 3] = [Self::Mail, Self::Push, Self::Deliveries];
+    const ALL: [Self; SERVICES] = [Self::Mail, Self::Push, Self::Deliveries, Self::SingleSignOn, Self::Translation];
 
     pub(crate) fn subject(self) -> OutsideService {
         match self {
             Self::Mail => OutsideService::Mail,
             Self::Push => OutsideService::Push,
             Self::Deliveries => OutsideService::Deliveries,
+            Self::SingleSignOn => OutsideService::SingleSignOn,
+            Self::Translation => OutsideService::Translation,
         }
     }
 
@@ -41,6 +47,10 @@ impl Service {
             Self::Mail => ("mail_failing", "correct the settings under [email], and run `gaggle alerts test`"),
             Self::Push => ("push_failing", "check the gateways' network, clocks and root certificates"),
             Self::Deliveries => ("deliveries_failing", "see `gaggle federation status`, and run `gaggle doctor`"),
+            Self::SingleSignOn => {
+                ("sso_failing", "check the provider and the settings under [sso]; nobody is logged out")
+            }
+            Self::Translation => ("translation_failing", "check that server and the settings under [translation]"),
         };
         Alarm::new(code, problem, next_step)
     }
@@ -50,6 +60,42 @@ impl Service {
             Self::Mail => gateway.settings.email.is_some(),
             Self::Push => !gateway.settings.is_drill,
             Self::Deliveries => gateway.federation.is_some(),
+            Self::SingleSignOn => gateway.settings.sso.is_some(),
+            Self::Translation => gateway.settings.translation.is_some(),
+        }
+    }
+}
+
+/// The most characters of a service's own words in an error.
+const ANSWER_CHARS_MAX: usize = 300;
+
+/// Why a service that has one server has failed.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("{answer}")]
+pub(crate) struct ServiceError {
+    answer: String,
+    /// Whether waiting is unlikely to help.
+    pub(crate) is_refusal: bool,
+}
+
+impl ServiceError {
+    pub(crate) fn refusal(answer: impl ToString) -> Self {
+        Self { is_refusal: true, ..Self::outage(answer) }
+    }
+
+    pub(crate) fn outage(answer: impl ToString) -> Self {
+        let answer = plain(&answer.to_string()).replace('\n', " ").chars().take(ANSWER_CHARS_MAX).collect();
+        Self { answer, is_refusal: false }
+    }
+
+    /// The response to a request, if it is whole and says nothing of a passing fault.
+    pub(crate) fn check(response: Result<Fetched, OutboundError>, bytes_max: usize) -> Result<Fetched, Self> {
+        match response.map_err(Self::outage)? {
+            fetched if fetched.is_transient() => Err(Self::outage(format!("it responds with {}", fetched.status))),
+            fetched if fetched.is_truncated => {
+                Err(Self::refusal(format!("its response is larger than the limit of {} KiB", bytes_max >> 10)))
+            }
+            fetched => Ok(fetched),
         }
     }
 }
@@ -86,6 +132,17 @@ impl<'a> Watched<'a> {
     /// Reports a failure.
     pub(crate) fn has_failed(&self, failure: ServiceFailure) {
         self.watch().on_failure(self.now(), failure, self.grace());
+    }
+
+    /// Reports an attempt whose failure no recipient can have caused.
+    pub(crate) fn report(&self, outcome: Result<(), &ServiceError>) {
+        match outcome {
+            Ok(()) => self.watch().on_success(self.now(), None),
+            Err(ServiceError { answer, is_refusal }) => {
+                let answer = answer.clone();
+                self.has_failed(ServiceFailure { answer, is_refusal: *is_refusal, recipient: None, tried_for: None });
+            }
+        }
     }
 
     /// Brings the record and the watch up to date with each other. The later knowledge wins.

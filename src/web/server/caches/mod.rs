@@ -4,3 +4,4 @@ pub(super) mod account_cache;
 pub(crate) mod file_cache;
 pub(super) mod site_cache;
 pub(super) mod status_cache;
+pub(crate) mod translation_cache;

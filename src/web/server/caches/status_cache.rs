@@ -26,12 +26,26 @@ const ACCOUNT_BYTES: usize = 512;
 /// A serialized `Status` entity.
 pub(crate) type StatusJson = Arc<RawValue>;
 
-/// The timestamp of a post or boost, and whether the status is its author's version. Only that names the app, and most
-/// notifications have it.
-type Key = (Hlc, bool);
+/// The timestamp of a post or boost, and whose version the status is.
+type Key = (Hlc, Readers);
+
+/// The groups of readers whose statuses differ, and must not displace each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Readers {
+    Members,
+    /// Only the author's version names the app, and most notifications have it.
+    Author,
+    /// Those who cannot simply reply, such as visitors.
+    Barred,
+}
 
 fn key_of(post: &PostView) -> Key {
-    (post.timestamp.hlc, post.details.app.is_some())
+    let readers = match (&post.details.app, post.details.reply_barrier) {
+        (Some(_), _) => Readers::Author,
+        (None, Some(_)) => Readers::Barred,
+        (None, None) => Readers::Members,
+    };
+    (post.timestamp.hlc, readers)
 }
 
 /// The cached statuses.
@@ -191,6 +205,9 @@ mod tests {
         assert!(entries.would_keep(Hlc(1)));
         entries.bytes = BYTES_MAX;
         assert_eq!([1, 2].map(|at| entries.would_keep(Hlc(at))), [false, true]);
-        assert_eq!(entries.all.into_keys().collect::<Vec<_>>(), [(Hlc(2), false), (Hlc(3), false)]);
+        assert_eq!(
+            entries.all.into_keys().collect::<Vec<_>>(),
+            [(Hlc(2), Readers::Members), (Hlc(3), Readers::Members)]
+        );
     }
 }

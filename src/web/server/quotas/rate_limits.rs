@@ -77,6 +77,8 @@ pub struct RateLimits {
     items: Mutex<RateLimit<Principal>>,
     /// Streams opened at a cursor: a burst of 40, then 10 a second. The primary sends items ahead even if they are not read.
     catch_ups: Mutex<RateLimit<Principal>>,
+    /// Translations per user that are not cached: a burst of 60, then one a second.
+    translations: Mutex<RateLimit<Principal>>,
     read_permits: Mutex<BTreeMap<Principal, Weak<Semaphore>>>,
     streams: Arc<Places<Principal>>,
     sockets: Arc<Places<Principal>>,
@@ -99,6 +101,7 @@ impl RateLimits {
             new_passwords: Mutex::new(RateLimit::new(10, Duration::from_secs(600))),
             items: Mutex::new(RateLimit::new(2_000, Duration::from_secs(2))),
             catch_ups: Mutex::new(RateLimit::new(40, Duration::from_secs(4))),
+            translations: Mutex::new(RateLimit::new(60, Duration::from_secs(60))),
             read_permits: Mutex::default(),
             streams: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
             sockets: Places::new(limits::GATEWAY_FEEDS_MAX, STREAMS_MAX),
@@ -209,6 +212,11 @@ impl RateLimits {
     /// Counts an attempt to log in with a password or a code.
     pub(crate) fn login(&self, addr: IpAddr) -> ApiResult<()> {
         self.take(&self.logins, addr)
+    }
+
+    /// Counts a request to the server that translates posts.
+    pub(crate) fn translation(&self, principal: Principal) -> ApiResult<()> {
+        self.take(&self.translations, principal)
     }
 
     /// Counts a check of the current password, made with the token that has this key.

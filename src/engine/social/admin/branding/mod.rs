@@ -1,19 +1,23 @@
 //! The site's icon and custom emoji. They are records of the operators, so their files are kept like those of avatars.
 
+use std::collections::BTreeMap;
 use std::iter::successors;
 
 use crate::social::declaration::prelude::*;
+use crate::social::records::list;
 use crate::social::tables::policy::long;
 use crate::social::tables::view::View;
 use gaggle_protocol::model::media::attachment::Attachment;
 use gaggle_protocol::model::media::files::MediaFiles;
-use gaggle_protocol::model::media::site::{SitePictures, shortcode};
+use gaggle_protocol::model::media::site::{CATEGORY_CHARS_MAX, SitePictures, shortcode};
 use gaggle_protocol::model::record::{RecordKey, operator_id};
 use gaggle_protocol::model::users::admin;
 
 pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::SiteIcon, Own, Media, Operators, Public, WithSite).verb("set an icon for", "set an icon for"),
     declare(Collection::Emoji, Tag, Media, Operators, Public, WithSite).verb("add", "added").admission(check_emoji),
+    declare(Collection::EmojiCategory, Tag, Text(CATEGORY_CHARS_MAX), Operators, Private, WithSite)
+        .verb("sort", "sorted"),
     declare(
         Collection::SiteSetting,
         Tag,
@@ -29,7 +33,16 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 /// The icon and the emoji. Both sides of a partition may add emoji, so there may be more than are returned.
 pub(crate) fn read(view: View<'_>) -> SitePictures {
     let icon = files(view, Collection::SiteIcon, &RecordKey::Own);
-    SitePictures { icon, emoji: emoji(view).take(limits::WIDE_EMOJI_MAX).collect() }
+    let emoji = BTreeMap::from_iter(emoji(view).take(limits::WIDE_EMOJI_MAX));
+    let mut categories = BTreeMap::<String, Vec<String>>::new();
+    for (key, _, value) in list::all(view, operator_id(), Collection::EmojiCategory) {
+        if let (RecordKey::Tag(name), Value::Text(category)) = (key, value)
+            && emoji.contains_key(name.as_str())
+        {
+            categories.entry(category.into()).or_default().push(name.into());
+        }
+    }
+    SitePictures { icon, emoji, categories }
 }
 
 /// Only the site's documents may be long, because one response holds all settings.

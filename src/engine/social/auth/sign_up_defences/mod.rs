@@ -104,6 +104,7 @@ fn must_confirm(view: View<'_>, user: UserId) -> bool {
         counts.posts > 0 || counts.private_posts > 0
     };
     is_required(None)
+        && !super::sso::is_vouched_for(view.rows, user)
         && !names::is_remote(view.rows, user)
         && names::registration(view.rows, user).is_some_and(|(at, _)| is_required(Some(at)))
         && address().is_none_or(|address| address.confirmation.is_some())

@@ -96,6 +96,7 @@ fn is_sent(collection: Collection) -> bool {
     matches!(collection, Follow | Block | Like | Boost | Pin | Vote | PollEnd | Remove | Suspend)
         || matches!(collection, FollowActivity | FollowApproval | Migration | Collection::ForwardedReport)
         || matches!(collection, Collection::QuotePolicy | Collection::QuoteRevocation | Collection::Stamps)
+        || collection == Collection::ReplyPolicy
         || PROFILE.contains(&collection)
 }
 
@@ -235,7 +236,9 @@ fn of_record(cx: Context<'_>, owner: UserId, record: &Record) -> Vec<Outgoing> {
             is_accepted.then(|| new(cx, *followee, Activity::Accept, [owner]))
         }
         (Collection::Vote, RecordKey::Post(post), _) if !names::is_remote(rows, post.author) => poll_counts(cx, post),
-        (Collection::Stamps | Collection::QuotePolicy, RecordKey::Post(post), _) => of_post(post, Activity::Update),
+        (Collection::Stamps | Collection::QuotePolicy | Collection::ReplyPolicy, RecordKey::Post(post), _) => {
+            of_post(post, Activity::Update)
+        }
         _ if names::is_remote(rows, owner) => None,
         (Collection::QuoteRevocation, RecordKey::Post(quote), Value::On) => revocation(cx, quote),
         (Collection::Follow | Collection::Block | Collection::Like | Collection::Boost, ..) => {

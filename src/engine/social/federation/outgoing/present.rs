@@ -181,7 +181,7 @@ pub(crate) fn current(
         | Activity::Report(_)
         | Activity::PollCounts(_)
         | Activity::QuoteRequest(_)
-        | Activity::QuoteDecision(_)
+        | Activity::Decision(_)
         | Activity::Forward(..)
         | Activity::RevokeQuote(_) => true,
     };

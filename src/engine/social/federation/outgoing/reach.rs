@@ -131,7 +131,7 @@ impl<'a> Reach<'a> {
             | Activity::Reject
             | Activity::Report(_)
             | Activity::QuoteRequest(_)
-            | Activity::QuoteDecision(_) => reach.lists.push(List::Followers(actor)),
+            | Activity::Decision(_) => reach.lists.push(List::Followers(actor)),
         }
         reach
     }
@@ -346,7 +346,7 @@ fn may_get(
         | Activity::UpdateProfile
         | Activity::Move
         | Activity::Report(_)
-        | Activity::QuoteDecision(_) => is_active(),
+        | Activity::Decision(_) => is_active(),
     }
 }
 

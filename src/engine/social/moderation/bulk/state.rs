@@ -66,12 +66,17 @@ impl State {
         self.undo.as_ref().map_or(self.ordered, |(at, _)| *at)
     }
 
-    /// The sanction that it imposes or lifts.
+    /// Whether it is about sign-ups, and not about accounts.
+    pub(super) fn rejects(&self) -> bool {
+        self.action.order.measure == Measure::Reject
+    }
+
+    /// The sanction that it imposes or lifts, if that can have several causes.
     pub(super) fn sanction(&self) -> Option<Collection> {
         match self.action.order.measure {
             Measure::Suspend | Measure::Unsuspend => Some(Collection::Suspend),
             Measure::Silence | Measure::Unsilence => Some(Collection::Silence),
-            Measure::Reject => None,
+            Measure::Reject | Measure::Disable => None,
         }
     }
 

@@ -69,7 +69,7 @@ pub(super) fn has_lost_applicants(view: View<'_>, state: &State) -> bool {
         let writes = records::newest_writes(view.rows, *user, &RecordKey::Own.subject(Collection::Password), 2);
         matches!(&writes[..], [(_, only)] if Pass::Apply.action_of(&only.cause.request) == Some(state.id))
     };
-    state.sanction().is_none() && accounts_at(view, state, 0).iter().flatten().any(is_lost)
+    state.rejects() && accounts_at(view, state, 0).iter().flatten().any(is_lost)
 }
 
 fn accounts_at(view: View<'_>, state: &State, start: u32) -> Option<Vec<UserId>> {
@@ -110,7 +110,7 @@ impl Part<'_> {
         let by =
             state.undo.as_ref().filter(|_| self.pass == Pass::Undo).map_or(state.action.order.by, |(_, undo)| undo.by);
         // An applicant may have been approved meanwhile.
-        if names::registration(self.view.rows, user).is_some() != state.sanction().is_some() {
+        if names::registration(self.view.rows, user).is_some() == state.rejects() {
             return Err(Skip::Overruled);
         }
         if !outranks(self.view, by, user) {
@@ -120,6 +120,7 @@ impl Part<'_> {
             Some(collection) if self.pass == Pass::Undo => self.revoke(collection, user),
             Some(collection) if self.imposes() => self.impose(collection, user)?,
             Some(collection) => self.lift(collection, user)?,
+            None if !state.rejects() => self.disable(user)?,
             None => {
                 self.clear(user, Collection::Password, RecordKey::Own);
                 self.clear(operator_id(), Collection::SignUp, RecordKey::Id(user));
@@ -207,6 +208,29 @@ impl Part<'_> {
             return Err(Skip::Locked);
         }
         self.push(operator_id(), collection, RecordKey::Account(user), Value::Off);
+        Ok(())
+    }
+
+    /// Bars a login. The undo lifts that, unless staff have decided about it since.
+    fn disable(&mut self, user: UserId) -> Result<(), Skip> {
+        let rows = self.view.rows;
+        let key = RecordKey::Account(user);
+        let last = records::last(rows, operator_id(), Collection::Disabled, &key);
+        let is_own = last.as_ref().is_some_and(|(_, row)| self.has_made(row));
+        if self.pass == Pass::Undo {
+            if is_own {
+                self.push(operator_id(), Collection::Disabled, key, Value::Off);
+            }
+            return Ok(());
+        }
+
+        moderation::check_not_deleted(rows, user).map_err(|_| Skip::Deleted)?;
+        match last.filter(|_| !is_own) {
+            _ if names::is_remote(rows, user) => return Err(Skip::NoLogin),
+            Some((_, row)) if row.is_on() => return Err(Skip::NoLogin),
+            Some((at, _)) if at.hlc > self.state.ordered => return Err(Skip::Overruled),
+            Some(_) | None => self.push(operator_id(), Collection::Disabled, key, Value::On),
+        }
         Ok(())
     }
 
