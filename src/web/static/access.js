@@ -8,6 +8,7 @@ import { isOn as hasSingleKeys } from "./keys.js";
 import { federates } from "./lib/federation.js";
 import { t } from "./lib/i18n.js";
 import { onDemand } from "./lib/on-demand.js";
+import { repeatWhileVisible } from "./lib/refresh.js";
 import { logOut, me } from "./me.js";
 import { relate, richNameOf } from "./people.js";
 import { notice } from "./posts.js";
@@ -19,8 +20,11 @@ import { Current, PasswordForm, Whose } from "./settings/password.js";
 import { isMachine, leave, readAccess } from "./settings/session.js";
 import { SingleKeys } from "./settings/shortcuts.js";
 import { useSignal } from "./signal.js";
+import { isAdmin, site } from "./site/site.js";
 import { fullTime, shortTime } from "./time.js";
 import { Top } from "./top.js";
+
+const REREAD_EVERY = 15_000;
 
 const NOT_EVERYWHERE =
   t("One of this server's hosts is unreachable, so access is not revoked there yet. If the device was stolen, wait until Cluster status shows all hosts online, then check this list again and change your password.");
@@ -142,6 +146,7 @@ const AutoDelete = onDemand(() => import("./settings/auto-delete.js"));
 const Migration = onDemand(() => import("./federation/migration.js"));
 const Push = onDemand(() => import("./settings/push.js"));
 const Security = onDemand(() => import("./settings/security.js"));
+const SingleSignOn = onDemand(() => import("./sso/settings.js"));
 
 /** The titles of the groups of settings, in their order. */
 const GROUPS = { privacy: t("Privacy"), notifications: t("Notifications"), reading: t("Reading"), security: t("Security"), data: t("Import and export") };
@@ -159,8 +164,11 @@ export function Settings() {
   const [error, setError] = useState("");
   const [isPartly, setPartly] = useState(false);
   const canMove = useSignal(federates);
+  const takesPassword = !useSignal(site).sso?.only || isAdmin() || me.value?.bot;
   const read = () => readAccess().then(setAccess, (refusal) => setError(refusal.message));
   useEffect(() => void read(), []);
+  // A confirmation by single sign-on ends after a while.
+  useEffect(() => (access?.sso?.confirmed ? repeatWhileVisible(REREAD_EVERY, read) : undefined), [access?.sso?.confirmed]);
   const onRevoke = async ({ id }) => {
     const answer = await remove(`/api/gaggle/access/${id}`).catch((refusal) => notice.set(refusal.message));
     if (answer?.is_everywhere === false) setPartly(true);
@@ -206,9 +214,10 @@ export function Settings() {
       <a class="view-link" href="/filters">${icon("filter")} ${t("Filter posts by words")}</a>
     <//>
     <${Group} name="security">
+      ${access?.sso && html`<${SingleSignOn} access=${access} />`}
       ${
         access &&
-        html`<section class="settings">
+        html`<section class="settings" hidden=${!takesPassword}>
             <h2>${t("Password")}</h2>
             <p>
               ${access.password ? t("Use your password to log in on the web and in apps.") : t("Set a password to log in on other devices and in apps.")}

@@ -1,8 +1,9 @@
 // What belongs to oneself, in a menu: beside the navigation, and on one's own profile, which is where phones have it.
 
 import { html } from "./vendor/preact-htm.js";
-import { Menu } from "./dialog.js";
+import { Menu, openDialog } from "./dialog.js";
 import { t } from "./lib/i18n.js";
+import { onDemand } from "./lib/on-demand.js";
 import { go } from "./router.js";
 import { showAppearance } from "./settings/appearance.js";
 import { leave } from "./settings/session.js";
@@ -22,10 +23,13 @@ const OWN = [
 
 const ADMIN = ["shield", t("Administration"), () => go("/admin")];
 
+const Accounts = onDemand(() => import("./settings/accounts.js"));
+
 const SITE = [
   null,
   ["info", t("About this site"), () => go("/about")],
   ["mesh", t("Cluster status"), () => go("/mesh")],
+  ["members", t("Switch account"), () => openDialog(t("Switch account"), () => html`<${Accounts} />`)],
   ["logout", t("Log out"), leave],
 ];
 

@@ -31,6 +31,7 @@ const DraftAttachments = onDemand(() => import("./composer/attachments.js"));
 const EmojiPicker = onDemand(() => import("./composer/emoji-picker.js"));
 const Outsiders = onDemand(() => import("./composer/outsiders.js"));
 const PollFields = onDemand(() => import("./polls/fields.js"));
+const DraftReplies = onDemand(() => import("./replies/fields.js"), "DraftReplies");
 
 function Count({ length, max }) {
   const left = max - length;
@@ -93,6 +94,10 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
     setEmptied(!now);
   };
   const [isPicking, setPicking] = useState(false);
+  const [isLimiting, setLimiting] = useState(false);
+  const canLimit = !only && visibility !== "direct";
+  // A limit is never out of sight.
+  const showsReplies = canLimit && (isLimiting || (draft.replies ?? "public") !== "public");
   const [wasFocused, setFocused] = useState(false);
   const area = useRef();
   const about = useRef();
@@ -181,9 +186,10 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
     const localOnly = isForMembers || changed?.local_only || undefined;
     send({ ...draft, text: written, warning: shown, hasWarning: undefined, isStarted: undefined, visibility, format, language, localOnly, reply: parent, quote: quoted, edit: changed?.id });
     // The editor in a thread stays. It keeps its warning and a narrower audience for the next reply.
-    const kept = { visibility: isWider(usual.visibility, visibility) ? visibility : undefined, localOnly: draft.localOnly, warning: to ? "" : shown };
+    const kept = { visibility: isWider(usual.visibility, visibility) ? visibility : undefined, localOnly: draft.localOnly, replies: draft.replies, warning: to ? "" : shown };
     stored.set(parent && !onDone ? kept : {});
     setEmptied(false);
+    setLimiting(false);
     setCursor(0);
     // The button cannot be pressed again before there is a text.
     if (to || submitter?.matches(":focus-visible")) area.current.focus();
@@ -263,6 +269,7 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
       ${field("media").value && html`<${DraftAttachments} draft=${field("media")} />`}
       ${poll && html`<${PollFields} draft=${field("poll")} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       ${time && html`<${ScheduleField} draft=${field("time")} />`}
+      ${showsReplies && html`<${DraftReplies} value=${draft.replies} visibility=${visibility} onChange=${(replies) => (setLimiting(true), update({ replies }))} />`}
       ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}
       ${obstacle && html`<p class="audience-hint" role="status" data-about="obstacle">${obstacle}</p>`}
       ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}
@@ -289,6 +296,12 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
       </button>
       <${FormatSwitch} format=${format} onChange=${(now) => update({ format: now })} />
       ${!only && !draft.scheduled && html`<${ScheduleButton} draft=${field("time")} />`}
+      ${
+        canLimit &&
+        html`<button type="button" class="icon-button attach" data-action="limit-replies" aria-label=${t("Who can reply")} title=${t("Who can reply")} aria-pressed=${String(showsReplies)} onClick=${() => (setLimiting(!showsReplies), update({ replies: undefined }))}>
+          ${icon("reply")}
+        </button>`
+      }
       ${(!only || isForMembers) && html`<${MembersSwitch} isOn=${isForMembers} onToggle=${only || isInherited ? undefined : () => update({ localOnly: !isForMembers })} />`}
       ${!to && html`<${VisibilitySelect} value=${visibility} widest=${widest} hintId=${`${list}-audience`} onChange=${only ? undefined : (now) => update({ visibility: now })} />`}
       <${LanguageSelect} value=${language ?? ""} onChange=${(now) => update({ language: now })} />

@@ -6,11 +6,12 @@ import { PasswordField } from "./components/password.js";
 import { openDialog } from "./dialog.js";
 import { federates } from "./lib/federation.js";
 import { rich, t } from "./lib/i18n.js";
-import { SIGN_UP_STATES, findMe, logIn, loggedOut, me, signUp } from "./me.js";
+import { onDemand } from "./lib/on-demand.js";
+import { OTHERS, SIGN_UP_STATES, findMe, logIn, loggedOut, me, signUp } from "./me.js";
 import { go, place } from "./router.js";
 import { showAppearance } from "./settings/appearance.js";
 import { Signal, useSignal } from "./signal.js";
-import { SiteIcon, Tagline } from "./site/site.js";
+import { SiteIcon, Tagline, site } from "./site/site.js";
 import { Choice } from "./top.js";
 
 /** Here a name is enough to register. */
@@ -26,6 +27,9 @@ export const isPublic = (instance) => instance?.configuration.timelines_access.l
 
 const focus = (element) => element?.focus();
 
+const SsoOffer = onDemand(() => import("./sso/offer.js"));
+const StillLoggedIn = onDemand(() => import("./settings/accounts.js"), "StillLoggedIn");
+
 /** What stands below is shown where strangers may read. */
 export function Login({ children }) {
   const invite = place.value.query.get("invite") ?? undefined;
@@ -36,6 +40,9 @@ export function Login({ children }) {
   const [needsSecondFactor, setNeedsSecondFactor] = useState(false);
   const instance = useSignal(service);
   const reason = useSignal(loggedOut);
+  const { sso } = useSignal(site);
+  const [wantsPassword, setWantsPassword] = useState(isOldLink);
+  const hidesForm = Boolean(sso?.only) && !wantsPassword;
   const isPending = reason === SIGN_UP_STATES.sign_up_pending;
   // An applicant's cookie becomes valid with the approval.
   useEffect(() => {
@@ -86,7 +93,9 @@ export function Login({ children }) {
       <${Tagline} />
       <button class="link" data-action="appearance" onClick=${showAppearance}>${t("Theme and language")}</button>
     </div>
-    <form class="form" onSubmit=${submit}>
+    ${localStorage.getItem(OTHERS) && html`<${StillLoggedIn} />`}
+    ${sso && html`<${SsoOffer} name=${sso.name} ...${hidesForm && { reason, onPassword: () => setWantsPassword(true) }} />`}
+    <form class="form" hidden=${hidesForm} onSubmit=${submit}>
       ${
         instance &&
         !isNew &&

@@ -149,8 +149,16 @@ export async function logOut(id, next = "/") {
   setLeaving(null);
   hangUp();
   for (const key of Object.keys(localStorage)) if (key.startsWith(draftKey(id, ""))) localStorage.removeItem(key);
-  localStorage.removeItem(KEPT);
   localStorage.removeItem("push");
+  startAgain(next);
+}
+
+/** Is set in the storage once this browser has more than one account. */
+export const OTHERS = "other-accounts";
+
+/** Opens `next` as a new page, after the browser's session has changed. */
+export function startAgain(next) {
+  localStorage.removeItem(KEPT);
   // Nothing that was read stays in the window, also if somebody goes back to it.
   addEventListener("pageshow", () => location.reload());
   location.assign(next);

@@ -11,6 +11,7 @@ import { mediaParams, sweep } from "./lib/uploads.js";
 import { newKey } from "./lib/writes.js";
 import { findMe, me } from "./me.js";
 import { forgetPost, keepPost, notice, recount, signalOf, written } from "./posts.js";
+import { policyFor } from "./replies/policy.js";
 import { Signal, useSignal } from "./signal.js";
 import { shortTime } from "./time.js";
 
@@ -133,7 +134,7 @@ const missingOf = ({ edit, reply, quote }) =>
   (edit && t("The post that you edited is no longer available.")) || (reply && t("The post you replied to is no longer available.")) || (quote && t("The quoted post is not available."));
 
 /** The parameters of the API for a draft. */
-const paramsOf = async ({ text, warning, reply, visibility, media, poll, quote, quotePolicy, language, localOnly, format, time, edit }) => ({
+const paramsOf = async ({ text, warning, reply, visibility, media, poll, quote, quotePolicy, replies, language, localOnly, format, time, edit }) => ({
   status: text,
   content_type: format,
   language: language || undefined,
@@ -144,6 +145,7 @@ const paramsOf = async ({ text, warning, reply, visibility, media, poll, quote, 
   poll: poll ? { expires_in: edit ? undefined : POLL_SECONDS, ...poll } : undefined,
   quoted_status_id: quote,
   quote_approval_policy: quotePolicy,
+  interaction_policy: edit ? undefined : policyFor(replies),
   local_only: edit ? undefined : localOnly,
   scheduled_at: time ? new Date(time).toISOString() : undefined,
   ...(await mediaParams(media)),

@@ -23,12 +23,15 @@ import { deletePost, flip, foresee, useOutbox } from "./outbox.js";
 import { AvatarLink, BotMark, bothNamesOf, confirmBlock, nameOf, relate, richNameOf } from "./people.js";
 import { filtersOf, threadItem } from "./personal/actions.js";
 import { Poll } from "./polls/poll.js";
-import { forgetPostsOf, nameWith, notice, signalOf } from "./posts.js";
+import { forgetPostsOf, keepPost, nameWith, notice, signalOf } from "./posts.js";
 import { quoteItems } from "./quotes/quotes.js";
+import { LIMITED, isBarred } from "./replies/policy.js";
 import { go } from "./router.js";
 import { useSignal } from "./signal.js";
 import { moderationItems } from "./site/moderation.js";
+import { site } from "./site/site.js";
 import { Ago, fullTime } from "./time.js";
+import { TranslationOffer, translateItems } from "./translation/offer.js";
 
 export const addressOf = (status) => `/@${status.account.acct}/${status.id}`;
 
@@ -44,10 +47,10 @@ const asMe = (act) => (event) => {
 
 const OnOwnServer = onDemand(() => import("./federation/visitors.js"), "OnOwnServer");
 
-function Action({ name, label, isOn, number, act }) {
+function Action({ name, label, isOn, isDimmed, number, act }) {
   const pressed = isOn === undefined ? {} : { "aria-pressed": String(isOn) };
   const spoken = number ? `${label}, ${number}` : label;
-  return html`<button class="action" data-action=${name} aria-label=${spoken} title=${label} ...${pressed} onClick=${asMe(act)}>
+  return html`<button class="action${isDimmed ? " dimmed" : ""}" data-action=${name} aria-label=${spoken} title=${label} ...${pressed} onClick=${asMe(act)}>
     ${icon(name)}<span class="number" aria-hidden="true">${number ? count.format(number) : ""}</span>
   </button>`;
 }
@@ -69,6 +72,8 @@ function shun(account, action) {
 }
 
 const ShareForm = onDemand(() => import("./federation/share.js"));
+const Embed = onDemand(() => import("./site/embed.js"));
+const ReplyForm = onDemand(() => import("./replies/fields.js"), "ReplyForm");
 
 export function menuOf(status) {
   const { id, account } = status;
@@ -76,7 +81,10 @@ export function menuOf(status) {
     navigator.clipboard?.writeText(status.url).then(() => notice.set(t("Link copied.")));
   const original = ["globe", t("Open original"), () => window.open(status.url, "_blank", "noopener,noreferrer")];
   const share = ["globe", t("Share with other servers"), () => openDialog(t("Share with other servers"), () => html`<${ShareForm} id=${id} />`)];
-  const items = [["link", t("Copy link"), copy], ...(isRemote(account) ? [original] : []), ...reactionItems(status), ...quoteItems(status)];
+  const embed = ["markdown", t("Embed"), () => openDialog(t("Embed"), () => html`<${Embed} url=${status.url} />`)];
+  const limit = ["reply", t("Who can reply"), () => openDialog(t("Who can reply"), () => html`<${ReplyForm} status=${status} />`)];
+  const elsewhere = isRemote(account) ? [original] : status.visibility === "public" && !status.members_only ? [embed] : [];
+  const items = [["link", t("Copy link"), copy], ...elsewhere, ...translateItems(status), ...reactionItems(status), ...quoteItems(status)];
   if (!me.value) return items;
   if (!status.reblogged && isWider(status.visibility, "private")) {
     const label = t("Boost for followers only");
@@ -97,7 +105,7 @@ export function menuOf(status) {
   }
   return [
     ...items,
-    ...(status.visibility === "direct" ? [] : [["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
+    ...(status.visibility === "direct" ? [] : [limit, ["pin", status.pinned ? t("Unpin from profile") : t("Pin to profile"), () => flip(status, "pin")]]),
     threadItem(status),
     null,
     ...(status.local_only && status.visibility !== "direct" && !status.members_only ? [share] : []),
@@ -108,10 +116,16 @@ export function menuOf(status) {
   ];
 }
 
+/** The reader may have followed the author since the post was read. */
+async function replyIfAllowed(status) {
+  if (isBarred(status)) keepPost(await get(`/api/v1/statuses/${status.id}`).catch(() => status));
+  if (isBarred(signalOf(status.id).value)) notice.set(LIMITED);
+  else reply(status.id);
+}
+
 function Actions({ status, more }) {
-  const { id } = status;
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    <${Action} name="reply" label=${t("Reply")} number=${status.replies_count} act=${() => reply(id)} />
+    <${Action} name="reply" label=${t("Reply")} number=${status.replies_count} isDimmed=${isBarred(status)} act=${() => replyIfAllowed(status)} />
     ${
       canBoost(status)
         ? html`<${Action}
@@ -251,7 +265,7 @@ export function Post({ id, place = "", isPinned = false, more = [] }) {
   const outer = useSignal(signalOf(id));
   const status = foresee(useSignal(signalOf(outer?.reblog?.id ?? id)), useOutbox());
   // A list is drawn anew with each post that arrives. The others must cost nothing.
-  const seen = [outer, status, place, isPinned, me.value?.id, useSignal(federates)];
+  const seen = [outer, status, place, isPinned, me.value?.id, useSignal(federates), useSignal(site)];
   return useMemo(() => outer && status && draw({ outer, status, place, isPinned, more }), seen);
 }
 
@@ -286,6 +300,7 @@ function draw({ outer, status, place, isPinned, more }) {
     ${!isMain && html`<${AudienceMarks} id=${audience} of=${status} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
+    ${site.value.translation && html`<${TranslationOffer} status=${status} />`}
     ${
       isMain &&
       html`<p class="when">

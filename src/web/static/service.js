@@ -72,7 +72,7 @@ addEventListener("fetch", (event) => {
   const { pathname } = new URL(request.url);
   if (pathname.startsWith("/static/")) event.respondWith(caches.match(request).then((kept) => kept ?? fetchFile(request)));
   // A link that lets somebody in works once.
-  else if (request.mode === "navigate") event.respondWith(/^\/(login|oauth|api)\b/.test(pathname) ? ask(event) : open(event));
+  else if (request.mode === "navigate") event.respondWith(/^\/(login|auth|oauth|api)\b/.test(pathname) ? ask(event) : open(event));
 });
 
 addEventListener("push", (event) => {

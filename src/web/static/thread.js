@@ -17,6 +17,7 @@ import { richNameOf } from "./people.js";
 import { Post } from "./post.js";
 import { forgetPost, isKnownPost, keepPost, recount, signalOf, written } from "./posts.js";
 import { go, isReturn } from "./router.js";
+import { LIMITED, isBarred } from "./replies/policy.js";
 import { useSignal } from "./signal.js";
 import { Top } from "./top.js";
 
@@ -56,7 +57,8 @@ function Answer({ id }) {
   const isThere = useSignal(signalOf(id));
   return html`
     ${!isThere && html`<p class="empty">${GONE}</p><${LoginOffer} />`}
-    ${me.value && (isThere || isBegun(id)) && html`<${Compose} reply=${id} />`}
+    ${isBarred(isThere) && html`<p class="empty" data-about="limited">${LIMITED}</p>`}
+    ${me.value && ((isThere && !isBarred(isThere)) || isBegun(id)) && html`<${Compose} reply=${id} />`}
   `;
 }
 

@@ -28,15 +28,16 @@ const REREAD_EVERY = 1_000;
 const NOTHING = { all: null, ids: [] };
 
 /** @type {Record<string, string>} */
-const LABELS = { suspend: t("Suspend"), silence: t("Silence"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), approve: t("Approve"), reject: t("Reject") };
+const LABELS = { suspend: t("Suspend"), silence: t("Silence"), disable: t("Disable login"), unsuspend: t("Unsuspend"), unsilence: t("Unsilence"), approve: t("Approve"), reject: t("Reject") };
 
 /** @type {Record<string, string[]>} The actions for the accounts in each state. */
-const TYPES = { "": ["silence", "suspend"], pending: ["approve", "reject"], disabled: ["silence", "suspend"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
+const TYPES = { "": ["disable", "silence", "suspend"], pending: ["approve", "reject"], disabled: ["silence", "suspend"], silenced: ["unsilence", "suspend"], suspended: ["unsuspend"] };
 
 /** @type {Record<string, string>} Why an action has left an account as it was. */
 const REASONS = {
   role: t("Its role is not lower than yours."),
   deleted: t("It is deleted."),
+  no_login: t("It has no login on this site."),
   locked: t("It is locked. Unlock it first."),
   overruled: t("The staff have decided about it since."),
   unsanctioned: t("It has no such sanction by the staff."),

@@ -14,7 +14,7 @@ const ALLOWS = "/api/v1/admin/domain_allows";
 const BLOCKS_CSV = "/api/gaggle/admin/domain_blocks.csv";
 const DOMAIN = { name: "domain", dir: "ltr", required: true, autocomplete: "off", autocapitalize: "none", spellcheck: false, placeholder: "example.org" };
 
-/** @typedef {{ id: string, domain: string, severity: string, reject_media: boolean, private_comment: string | null, public_comment: string | null }} Block */
+/** @typedef {{ id: string, domain: string, severity: string, reject_media: boolean, private_comment: string | null, public_comment: string | null, blocklists?: string[] }} Block */
 /** @typedef {{ added: number, changed: number, skipped: number }} Counts */
 
 /** @type {Record<string, string>} */
@@ -118,11 +118,16 @@ function ImportForm({ split, send, onChange }) {
 const blockRow = (block, reload) =>
   html`<h3 dir="ltr"><${ServerLink} domain=${block.domain} /></h3>
     <p class="hint">${SEVERITIES[block.severity]}${block.reject_media && ` · ${t("Reject its media")}`}</p>
+    ${block.blocklists?.map((url) => html`<p class="hint" key=${url}>${t("From the list:")} <bdi>${url}</bdi></p>`)}
     ${block.private_comment && html`<p dir="auto">${block.private_comment}</p>`}
     ${block.public_comment && html`<p dir="auto">${t("Public comment: {text}", { text: block.public_comment })}</p>`}
     <div class="admin-actions">
       <button class="quiet-button" data-action="edit-block" onClick=${() => editBlock(block, reload)}>${t("Edit")}</button>
-      <${Action} name="remove-block" send=${() => remove(`${BLOCKS}/${block.id}`)} done=${t("{domain} is no longer blocked.", { domain: block.domain })} onDone=${reload}>${t("Remove")}<//>
+      ${
+        block.blocklists?.length
+          ? html`<${Action} name="allow-block" send=${() => post(ALLOWS, { domain: block.domain })} done=${t("Saved.")} onDone=${reload}>${t("Allow domain")}<//>`
+          : html`<${Action} name="remove-block" send=${() => remove(`${BLOCKS}/${block.id}`)} done=${t("{domain} is no longer blocked.", { domain: block.domain })} onDone=${reload}>${t("Remove")}<//>`
+      }
     </div>`;
 
 /** @param {{ version: number, onChange: () => unknown }} props The list is read again when `version` changes. */
@@ -134,7 +139,7 @@ export const Blocks = ({ version, onChange }) =>
       <button class="button" data-action="add-block" onClick=${() => editBlock({}, onChange)}>${t("Block a domain")}</button>
     </p>
     <${ImportForm} split=${checkedPieces} send=${(/** @type {string} */ csv) => post(BLOCKS_CSV, { csv }, {}, undefined)} onChange=${onChange} />
-    <${Listing} key=${version} path="${BLOCKS}?limit=40" empty=${t("No domains are blocked.")} render=${blockRow} />
+    <${Listing} key=${version} path="${BLOCKS}?limit=40" empty=${t("No domains are blocked.")} render=${(/** @type {Block} */ block, /** @type {() => unknown} */ reload) => blockRow(block, block.blocklists?.length ? onChange : reload)} />
   </section>`;
 
 /** @type {(allow: { id: string, domain: string }, reload: () => unknown) => unknown} */
@@ -173,7 +178,7 @@ export function Allows({ isEnforced, version, onChange }) {
   };
   return html`<section class="settings" data-about="allows">
     <h2>${t("Allowed domains")}</h2>
-    <p>${isEnforced ? t("This site federates only with these domains.") : t("This list has no effect until you turn it on under Settings.")}</p>
+    <p>${isEnforced ? t("This site federates only with these domains.") : t("Subscribed blocklists never block these domains. To federate only with them, turn that on under Settings.")}</p>
     <form class="form admin-form" onSubmit=${onSubmit}>
       <label>${t("Domain")} <input ...${DOMAIN} /></label>
       ${error && html`<p role="alert">${error}</p>`}

@@ -6,6 +6,7 @@ import { Placeholders } from "../components/placeholders.js";
 import { t } from "../lib/i18n.js";
 import { repeatWhileVisible } from "../lib/refresh.js";
 import { shortTime } from "../time.js";
+import { Blocklists } from "./blocklists.js";
 import { causeOf } from "./causes.js";
 import { Allows, Blocks, editBlock } from "./domains.js";
 import { Action, ServerLink, useLoaded } from "./parts.js";
@@ -75,6 +76,7 @@ export default function Federation() {
       <p>${state.ready ? t("Other servers know this site as {url}.", { url: state.url }) : t("Federation has not started yet. Check Cluster status if this lasts.")}</p>
       <${Servers} servers=${state.servers} onBlock=${onChange} onRetry=${() => setTimeout(reload, RETRY_TAKES)} />
     </section>
+    <${Blocklists} version=${version} onChange=${onChange} />
     <${Blocks} version=${version} onChange=${onChange} />
     <${Allows} isEnforced=${state.allow_list} version=${version} onChange=${onChange} />`;
 }

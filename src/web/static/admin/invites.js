@@ -1,8 +1,9 @@
-// The admin view for letting people in: sign-ups that await approval, invites, and reset links.
+// The admin view for letting people in: sign-ups that await approval, invites, new accounts and reset links.
 
 import { html } from "../vendor/preact-htm.js";
 import { post, put, remove } from "../api.js";
 import { closeDialog, confirm, openDialog, useForm } from "../dialog.js";
+import { requestOnce } from "../federation/remote.js";
 import { t } from "../lib/i18n.js";
 import { notice } from "../posts.js";
 import { isAdmin } from "../site/site.js";
@@ -84,14 +85,14 @@ function InviteForm({ byEmail, onCreated }) {
     const invite = await post(INVITES, Object.fromEntries(new FormData(form)), {}, until);
     if (byEmail) {
       closeDialog();
-      notice.set(t("The invite is being sent. You will be notified if that fails."));
+      notice.set(invite.queued > 1 ? t("Invites being sent: {count}. You will be notified of each that fails.", { count: invite.queued }) : t("The invite is being sent. You will be notified if that fails."));
     } else showLink(t("Invite link"), invite);
     onCreated();
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     ${
       byEmail
-        ? html`<label>${t("E-mail address")} <input name="email" type="email" required autofocus /></label>`
+        ? html`<label>${t("E-mail addresses, one per line")} <textarea name="email" rows="4" dir="ltr" required autofocus autocapitalize="none" spellcheck=${false}></textarea></label>`
         : html`<label>${t("Note (optional)")} <input name="note" maxlength="100" autofocus /></label>
             <label>${t("Number of uses")} <input name="max_uses" type="number" min="1" max="1000" defaultValue="1" required /></label>`
     }
@@ -101,6 +102,22 @@ function InviteForm({ byEmail, onCreated }) {
       <button type="button" class="quiet-button" onClick=${closeDialog}>${t("Cancel")}</button>
       <button class="button" data-action="confirm" disabled=${isBusy}>${byEmail ? t("Send invite") : t("Create link")}</button>
     </div>
+  </form>`;
+}
+
+function AccountForm() {
+  const { onSubmit, isBusy, error } = useForm(async (/** @type {HTMLFormElement} */ form) => {
+    const data = new FormData(form);
+    const created = await requestOnce("/api/gaggle/admin/accounts", { username: data.get("username"), email: data.get("email") || undefined, bot: data.has("bot") });
+    showLink(t("Login link for @{name}", { name: created.username }), created);
+    if (created.mailed) notice.set(t("A login link is also being sent by e-mail."));
+  });
+  return html`<form class="form" onSubmit=${onSubmit}>
+    <label>${t("Username (no spaces or accents)")} <input name="username" required autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} /></label>
+    <label>${t("E-mail address (optional, not shown to other users)")} <input name="email" type="email" autocomplete="off" /></label>
+    <label class="check"><input type="checkbox" name="bot" /> ${t("This account is a bot")}</label>
+    ${error && html`<p role="alert">${error}</p>`}
+    <div class="choices"><button class="button" data-action="confirm" disabled=${isBusy}>${t("Create account")}</button></div>
   </form>`;
 }
 
@@ -125,7 +142,8 @@ export default function Invites() {
     <section class="settings" data-about="invites">
       <h2>${t("Invites")}</h2>
       <p class="choices">
-        ${found.can_send_email && html`<button class="quiet-button" onClick=${create(true)}>${t("Invite by e-mail")}</button>`}
+        ${isAdmin() && html`<button class="quiet-button" data-action="create-account" onClick=${() => openDialog(t("Create account"), () => html`<${AccountForm} />`)}>${t("Create account")}</button>`}
+        ${found.can_send_email && html`<button class="quiet-button" data-action="invite-by-email" onClick=${create(true)}>${t("Invite by e-mail")}</button>`}
         <button class="button" data-action="new-invite" onClick=${create(false)}>${t("New invite link")}</button>
       </p>
       ${found.invites.length > 0 ? html`<ul class="admin-list">${found.invites.map(row)}</ul>` : html`<p>${t("There are no open invites.")}</p>`}

@@ -1,7 +1,7 @@
 // The site's settings, its icon and its custom emoji.
 
 import { html, useState } from "../vendor/preact-htm.js";
-import { patch, remove } from "../api.js";
+import { patch, put, remove } from "../api.js";
 import { FileButton, PICTURE_TYPES } from "../composer/attach.js";
 import { useForm } from "../dialog.js";
 import { t } from "../lib/i18n.js";
@@ -75,6 +75,11 @@ function Icon() {
 /** @type {(file: File) => string} The name of an emoji for which none was typed. */
 const nameOf = (file) => file.name.replace(/\.\w+$/, "").replace(/\W+/g, "_").slice(0, 32);
 
+/** @type {(shortcodes: string[], category: string) => Promise<unknown>} An empty category is none. */
+const sort = (shortcodes, category) => put("/api/gaggle/admin/emoji_categories", { shortcodes, category }, undefined);
+
+const CATEGORY = { list: "emoji-categories", maxlength: 40, dir: "auto", autocomplete: "off" };
+
 function Emoji() {
   const [suggested, setSuggested] = useState("");
   /** @param {{ target: HTMLInputElement }} event */
@@ -88,6 +93,8 @@ function Emoji() {
     const taken = new Set(all.map((/** @type {import("../lib/entities.js").Emoji} */ emoji) => emoji.shortcode));
     /** @type {string[]} */
     const failures = [];
+    /** @type {string[]} */
+    const added = [];
     try {
       for (const file of files) {
         const typed = files.length === 1 && String(data.get("shortcode")).trim();
@@ -95,9 +102,11 @@ function Emoji() {
         let name = typed || nameOf(file);
         for (let number = 2; !typed && taken.has(name.toLowerCase()); number++) name = `${nameOf(file).slice(0, 28)}_${number}`;
         taken.add(name.toLowerCase());
-        await sendFile("PUT", pathOf(name), ["file", file]).catch(({ message }) => failures.push(`${file.name}: ${message}`));
+        await sendFile("PUT", pathOf(name), ["file", file]).then(() => added.push(name), ({ message }) => failures.push(`${file.name}: ${message}`));
       }
-      if (failures.length > 0) throw new Error([t("Added: {added}. Not added:", { added: files.length - failures.length }), ...failures].join("\n"));
+      const category = String(data.get("category")).trim();
+      if (category && added.length > 0) await sort(added, category);
+      if (failures.length > 0) throw new Error([t("Added: {added}. Not added:", { added: added.length }), ...failures].join("\n"));
       form.reset();
       setSuggested("");
     } finally {
@@ -105,15 +114,26 @@ function Emoji() {
     }
   });
   /** @param {import("../lib/entities.js").Emoji} emoji */
-  const render = ({ shortcode, static_url: url }) => html`<li key=${shortcode}>
+  const render = ({ shortcode, static_url: url, category = "" }) => html`<li key=${shortcode}>
     <span><img class="emoji" src=${url} alt="" loading="lazy" /> :${shortcode}:</span>
+    <input
+      ...${CATEGORY}
+      class="admin-category"
+      aria-label="${t("Category")} ${shortcode}"
+      placeholder=${t("Category")}
+      defaultValue=${category}
+      onChange=${(/** @type {{ target: HTMLInputElement }} */ { target }) => attempt(sort([shortcode], target.value), t("Saved.")).then(reload)}
+    />
     <${Action} name="remove-emoji" send=${() => remove(pathOf(shortcode))} done=${t("Emoji removed.")} onDone=${reload}>
       ${t("Remove")}<span class="spoken"> ${shortcode}</span>
     <//>
   </li>`;
+  const categories = new Set(all.flatMap((/** @type {import("../lib/entities.js").Emoji} */ emoji) => emoji.category ?? []));
   return html`${all.length > 0 && html`<ul class="devices">${all.map(render)}</ul>`}
     <form class="form admin-form" onSubmit=${onSubmit}>
       <label>${t("Name (a-z, 0-9 and _)")} <input name="shortcode" placeholder=${suggested} autocapitalize="none" spellcheck=${false} /></label>
+      <label>${t("Category")} <input name="category" ...${CATEGORY} /></label>
+      <datalist id=${CATEGORY.list}>${[...categories].map((name) => html`<option value=${name} />`)}</datalist>
       <label>${t("Picture")} <input name="file" type="file" required multiple onChange=${suggest} accept=${PICTURE_TYPES} /></label>
       ${error && html`<p role="alert" class="lines-kept">${error}</p>`}
       <button class="button" data-action="add-emoji" disabled=${isBusy}>${t("Add emoji")}</button>

@@ -19,6 +19,7 @@ import { Signal } from "../signal.js";
  * @property {string} [reply] The id of the post that it replies to.
  * @property {string} [quote]
  * @property {string} [quotePolicy]
+ * @property {string} [replies] The groups that may reply, separated by spaces.
  * @property {string} [edit] The id of the post that it changes.
  * @property {string} [scheduled] The id of the scheduled post that it replaces.
  * @property {boolean} [isStarted] Whether it has got its first values, so that a missing field is the writer's choice.
@@ -32,7 +33,7 @@ import { Signal } from "../signal.js";
  */
 
 /** @type {(keyof Draft)[]} */
-const FIELDS = ["text", "warning", "hasWarning", "visibility", "localOnly", "media", "poll", "time", "language", "format", "reply", "quote", "quotePolicy", "edit", "scheduled", "isStarted", "replaces"];
+const FIELDS = ["text", "warning", "hasWarning", "visibility", "localOnly", "media", "poll", "time", "language", "format", "reply", "quote", "quotePolicy", "replies", "edit", "scheduled", "isStarted", "replaces"];
 
 /** @type {(from: Draft) => Draft} The fields of a draft, in one order, and without those that an outbox item adds. */
 export const fieldsOf = (from) => Object.fromEntries(FIELDS.filter((name) => from[name] !== undefined).map((name) => [name, from[name]]));

@@ -2,7 +2,7 @@
 
 import { html, useEffect, useLayoutEffect, useRef, useState } from "../vendor/preact-htm.js";
 import { get } from "../api.js";
-import { t } from "../lib/i18n.js";
+import { locale, t } from "../lib/i18n.js";
 import { NOT_LOADED } from "../lib/on-demand.js";
 import { preference } from "../lib/preferences.js";
 import { useSignal } from "../signal.js";
@@ -42,17 +42,20 @@ function loadStandard() {
 /** @type {(choice: Choice) => Choice} */
 const withTone = (choice) => ({ ...choice, insert: choice.tones?.[Number(tone.value) - 1] ?? choice.insert });
 
-/** @returns {Promise<Choice[]>} */
+/** @returns {Promise<Group[]>} Those without a category come first. */
 async function loadCustom() {
   /** @type {import("../lib/entities.js").Emoji[]} */
   const all = await get("/api/v1/custom_emojis").catch(() => []);
-  return all.map(({ shortcode: name, static_url: url }) => ({ name, insert: `:${name}:`, url }));
+  /** @type {(title: string) => Choice[]} */
+  const choicesIn = (title) => all.filter(({ category }) => (category ?? "") === title).map(({ shortcode: name, static_url: url }) => ({ name, insert: `:${name}:`, url }));
+  const titles = [...new Set(all.map(({ category }) => category ?? ""))].sort((one, other) => one.localeCompare(other, locale));
+  return titles.map((title) => [title || t("Custom emoji"), choicesIn(title)]);
 }
 
 /** @returns {Promise<Group[]>} */
 async function loadGroups() {
   const [custom, others] = await Promise.all([loadCustom(), loadStandard()]);
-  return [[t("Custom emoji"), custom], ...others];
+  return [...custom, ...others];
 }
 
 /** @type {(groups: Group[], text: string) => Choice[]} An exact name comes first, then names that start with the text. */
@@ -115,7 +118,7 @@ export default function EmojiPicker({ onPick, onClose }) {
       ${choice.url ? html`<img class="emoji" src=${choice.url} alt=${choice.name} loading="lazy" />` : withTone(choice).insert}
     </button>`;
   /** @type {(group: Group, index: number) => unknown} */
-  const group = ([title, all], index) => html`<div key=${title}><p class="hint">${title}</p>${all.map((choice, at) => button(choice, index + at === 0))}</div>`;
+  const group = ([title, all], index) => html`<div key=${title + all[0].insert}><p class="hint" dir="auto">${title}</p>${all.map((choice, at) => button(choice, index + at === 0))}</div>`;
   return html`<div class="emoji-picker" role="group" aria-label=${t("Emoji")} onKeyDown=${onKeyDown}>
     <input ref=${field} placeholder=${t("Search by English name")} aria-label=${t("Search by English name")} autocapitalize="none" onInput=${() => setText(field.current.value)} />
     <select name="tone" aria-label=${t("Skin tone")} value=${chosenTone || "0"} onChange=${(/** @type {any} */ event) => tone.set(event.target.value)}>

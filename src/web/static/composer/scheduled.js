@@ -13,6 +13,7 @@ import { useOutbox } from "../outbox.js";
 import { notice } from "../posts.js";
 import { shortTime } from "../time.js";
 import { Top } from "../top.js";
+import { groupsOf } from "../replies/policy.js";
 import { mediaOfStatus } from "./attach.js";
 import { MARKDOWN } from "./format.js";
 import { reopen } from "./open.js";
@@ -25,7 +26,7 @@ import { inAnHour, localTime } from "./schedule.js";
  * @property {string} scheduled_at
  * @property {{ text: string, spoiler_text: string | null, visibility: import("../lib/entities.js").Visibility, poll: import("../polls/poll.js").PollDraft | null,
  *   in_reply_to_id: string | null, quoted_status_id: string | null, quote_approval_policy: string | null, language: string | null,
- *   local_only: boolean | null, sensitive: boolean, content_type: string }} params
+ *   local_only: boolean | null, sensitive: boolean, content_type: string, interaction_policy: import("../replies/policy.js").Policy | null }} params
  * @property {import("../lib/entities.js").Attachment[]} media_attachments
  * @property {string | null} error Why it could not be published.
  */
@@ -50,6 +51,7 @@ function edit({ id, scheduled_at: at, params, media_attachments, error }) {
     reply: params.in_reply_to_id ?? undefined,
     quote: params.quoted_status_id ?? undefined,
     quotePolicy: params.quote_approval_policy ?? undefined,
+    replies: groupsOf(params.interaction_policy, params.visibility),
     scheduled: id,
   };
   reopen(t("Edit post"), Promise.resolve({ purpose: `scheduled ${id} ${at}`, draft, isSaved: true }));

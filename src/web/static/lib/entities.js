@@ -24,6 +24,8 @@
  * @property {string} content HTML.
  * @property {string} spoiler_text The content warning, or an empty string.
  * @property {Visibility} visibility
+ * @property {string | null} [language]
+ * @property {string | null} [edited_at]
  * @property {{ id: string, acct: string }[]} mentions
  * @property {Emoji[]} emojis
  * @property {boolean} sensitive
@@ -49,6 +51,7 @@
  * @property {string} shortcode The name, without its colons.
  * @property {string} url
  * @property {string} static_url The first frame, if it is animated.
+ * @property {string} [category]
  */
 
 /**

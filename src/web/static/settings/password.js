@@ -1,4 +1,4 @@
-// The form that sets a password, and the dialogs that ask for one.
+// The form that sets a password, and the forms and dialogs that ask for one.
 
 import { html } from "../vendor/preact-htm.js";
 import { post } from "../api.js";
@@ -6,13 +6,40 @@ import { PasswordField } from "../components/password.js";
 import { closeDialog, openDialog, useForm } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
 import { me } from "../me.js";
+import { useSignal } from "../signal.js";
+import { ConfirmLink } from "../sso/confirm.js";
+import { identity } from "../sso/identity.js";
+
+/** @typedef {Record<string, FormDataEntryValue>} Fields */
 
 /**
- * Asks for the current password, if there is one. Otherwise a stolen phone would be enough to take over the account.
+ * Asks for the current password, if there is one, or for a new login with single sign-on. Otherwise a stolen phone would be enough to take
+ * over the account.
  * @param {{ hasPassword: boolean }} props
  */
-export const Current = ({ hasPassword, ...rest }) =>
-  hasPassword && html`<${PasswordField} label=${t("Current password")} name="current_password" required ...${rest} />`;
+export function Current({ hasPassword, ...rest }) {
+  const { linked, confirmed } = useSignal(identity) ?? {};
+  return html`${hasPassword && !confirmed && html`<${PasswordField} label=${t("Current password")} name="current_password" required ...${rest} />`}
+  ${linked && (confirmed ? html`<p class="hint">${t("Confirmed. You have ten minutes to make your change.")}</p>` : html`<${ConfirmLink} next="/settings?confirmed" />`)}`;
+}
+
+/**
+ * A form in a dialog that ends with the current password.
+ * @param {{ action: string, send: (fields: Fields, until?: AbortSignal) => Promise<unknown>, hasPassword?: boolean, children?: unknown }} props
+ */
+export function Guarded({ action, send, hasPassword = true, children }) {
+  /** @type {(form: HTMLFormElement, until?: AbortSignal) => Promise<unknown>} */
+  const submit = (form, until) => send(Object.fromEntries(new FormData(form)), until);
+  const { onSubmit, isBusy, error } = useForm(submit);
+  return html`<form class="form" onSubmit=${onSubmit}>
+    ${children} <${Current} hasPassword=${hasPassword} />
+    ${error && html`<p role="alert">${error}</p>`}
+    <div class="choices">
+      <button type="button" class="quiet-button" onClick=${closeDialog}>${t("Cancel")}</button>
+      <button class="button" data-action="confirm" disabled=${isBusy}>${action}</button>
+    </div>
+  </form>`;
+}
 
 /** Tells password managers whose password a form is about. They leave out fields of the type "hidden". */
 export const Whose = () => html`<input type="text" name="username" autocomplete="username" value=${me.value?.acct} readonly hidden />`;

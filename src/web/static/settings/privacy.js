@@ -1,6 +1,6 @@
 // The Privacy section of Settings: the defaults for posts, what visitors see, the lock, search and follower lists.
 
-import { html } from "../vendor/preact-htm.js";
+import { html, useState } from "../vendor/preact-htm.js";
 import { get, patch } from "../api.js";
 import { defaultVisibility, visibilityOptions } from "../components/visibility.js";
 import { MARKDOWN, PLAIN, defaultFormat } from "../composer/format.js";
@@ -11,6 +11,8 @@ import { useAnswer } from "../lists.js";
 import { me, setMe } from "../me.js";
 import { keepPerson, notice } from "../posts.js";
 import { policyOptions } from "../quotes/quotes.js";
+import { ReplySelect, saveDefaults, useDefaults } from "../replies/fields.js";
+import { groupsOf } from "../replies/policy.js";
 import { useSignal } from "../signal.js";
 
 /** @type {Record<string, { label: string, hint: string }>} */
@@ -25,8 +27,12 @@ export function PrivacySettings() {
   const canHide = useSignal(hasNarrowAudiences);
   // Only what the user has changed is sent, so a stale tab cannot undo a setting made on another device.
   const [changes, setChanges] = useAnswer("privacy", {});
+  const defaults = useDefaults();
+  const [savedReplies, setSavedReplies] = useState(null);
   const save = async () => {
-    const saved = await patch("/api/v1/accounts/update_credentials", changes, undefined);
+    const { replies, ...others } = changes;
+    if (replies) await saveDefaults(replies).then(() => setSavedReplies(replies));
+    const saved = await patch("/api/v1/accounts/update_credentials", others, undefined);
     setMe(saved);
     keepPerson(saved);
     setChanges({});
@@ -59,6 +65,11 @@ export function PrivacySettings() {
           ${visibilityOptions(["public", "unlisted", "private"])}
         </select>
       </label>
+      <${ReplySelect}
+        label=${t("Who can reply to your new posts")}
+        value=${changes.replies ?? savedReplies ?? groupsOf(defaults?.public, "public")}
+        onChange=${(/** @type {string} */ replies) => setChanges({ ...changes, replies })}
+      />
       <label>
         ${t("Who can quote your posts")}
         <select name="quote_policy" value=${changes.source?.quote_policy ?? account.source?.quote_policy} onChange=${onPolicy}>

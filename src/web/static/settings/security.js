@@ -2,32 +2,14 @@
 
 import { html, useEffect } from "../vendor/preact-htm.js";
 import { post, put, remove } from "../api.js";
-import { PasswordField } from "../components/password.js";
-import { closeDialog, openDialog, openPinned, useForm } from "../dialog.js";
+import { closeDialog, openDialog, openPinned } from "../dialog.js";
 import { rich, t } from "../lib/i18n.js";
 import { findMe } from "../me.js";
 import { notice } from "../posts.js";
 import { go, place } from "../router.js";
+import { Guarded } from "./password.js";
 
-/** @typedef {Record<string, FormDataEntryValue>} Fields */
-
-/**
- * A form in a dialog that ends with the current password.
- * @param {{ action: string, send: (fields: Fields, until?: AbortSignal) => Promise<unknown>, hasPassword?: boolean, children?: unknown }} props
- */
-function Guarded({ action, send, hasPassword = true, children }) {
-  /** @type {(form: HTMLFormElement, until?: AbortSignal) => Promise<unknown>} */
-  const submit = (form, until) => send(Object.fromEntries(new FormData(form)), until);
-  const { onSubmit, isBusy, error } = useForm(submit);
-  return html`<form class="form" onSubmit=${onSubmit}>
-    ${children} ${hasPassword && html`<${PasswordField} label=${t("Current password")} name="current_password" required />`}
-    ${error && html`<p role="alert">${error}</p>`}
-    <div class="choices">
-      <button type="button" class="quiet-button" onClick=${closeDialog}>${t("Cancel")}</button>
-      <button class="button" data-action="confirm" disabled=${isBusy}>${action}</button>
-    </div>
-  </form>`;
-}
+/** @typedef {import("./password.js").Fields} Fields */
 
 /** @param {string[]} codes */
 function showRecoveryCodes(codes) {

@@ -8,8 +8,13 @@ import { leaving, logOut, me, setLeaving } from "../me.js";
 import { TAKEN_OVER, deliver } from "../outbox.js";
 import { notice } from "../posts.js";
 import { go } from "../router.js";
+import { identity } from "../sso/identity.js";
 
-export const readAccess = () => get("/api/gaggle/access");
+export async function readAccess() {
+  const access = await get("/api/gaggle/access");
+  identity.set(access.sso);
+  return access;
+}
 
 /** @type {() => Promise<typeof import("./password.js")>} */
 const loadDialogs = () => loadModule(() => import("./password.js"));
@@ -32,15 +37,15 @@ export async function leave(next) {
   // Another tab has done it meanwhile.
   if (leaving.value?.id !== id) return;
   const out = () => logOut(id, next);
-  if (!access || access.password) return out();
+  if (!access || access.password || access.sso?.linked) return out();
   setLeaving(null);
   loadDialogs().then(({ askBeforeLeaving }) => askBeforeLeaving(access.devices.some(isMachine), out), () => notice.set(NOT_LOADED));
 }
 
 /** A link works once, and may have opened in the browser of a messenger. */
 async function offerPassword() {
-  const { password, devices } = await readAccess();
-  if (password || devices.some(isMachine)) return;
+  const { password, devices, sso } = await readAccess();
+  if (password || sso?.linked || devices.some(isMachine)) return;
   (await loadDialogs()).suggestPassword();
 }
 

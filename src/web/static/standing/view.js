@@ -8,7 +8,8 @@ import { closeDialog, openDialog, useForm } from "../dialog.js";
 import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { findMe, logOut } from "../me.js";
-import { focusTitle } from "../site/site.js";
+import { focusTitle, site } from "../site/site.js";
+import { ConfirmLink } from "../sso/confirm.js";
 import { Top } from "../top.js";
 import { StrikeSummary } from "./strike.js";
 
@@ -61,6 +62,7 @@ function DeleteForm({ of }) {
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     <label>${t("Password")} <input name="current_password" type="password" autocomplete="current-password" autofocus /></label>
+    ${site.value.sso && html`<${ConfirmLink} next="/" />`}
     ${error && html`<p role="alert">${error}</p>`}
     <button class="button danger" data-action="confirm" disabled=${isBusy}>${t("Delete")}</button>
   </form>`;
