@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "قد يرى الأعضاء المزيد هنا.",
   "Your edit could not be saved:": "تعذّر حفظ تعديلك:",
   "Saved under Messages. It names nobody else, so only you can see it.": "حُفظت في الرسائل. لا تشير إلى أحد غيرك، لذا لا يراها سواك.",
+  "Who can reply": "من يمكنه الرد",
+  "Embed": "تضمين",
+  "The author has limited who can reply.": "قيّد الكاتب الردود.",
+  "Translate": "ترجمة",
 };

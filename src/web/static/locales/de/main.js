@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "Mitglieder sehen hier möglicherweise mehr.",
   "Your edit could not be saved:": "Deine Änderung konnte nicht gespeichert werden:",
   "Saved under Messages. It names nobody else, so only you can see it.": "Unter „Nachrichten“ gespeichert. Sie erwähnt sonst niemanden, daher siehst nur du sie.",
+  "Who can reply": "Wer antworten darf",
+  "Embed": "Einbetten",
+  "The author has limited who can reply.": "Antworten sind eingeschränkt.",
+  "Translate": "Übersetzen",
 };

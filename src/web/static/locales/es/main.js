@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "Puede que los miembros vean más aquí.",
   "Your edit could not be saved:": "No se pudo guardar tu edición:",
   "Saved under Messages. It names nobody else, so only you can see it.": "Guardado en Mensajes. No menciona a nadie más, así que solo tú puedes verlo.",
+  "Who can reply": "Quién puede responder",
+  "Embed": "Insertar",
+  "The author has limited who can reply.": "El autor limitó las respuestas.",
+  "Translate": "Traducir",
 };

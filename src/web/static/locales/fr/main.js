@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "Les membres voient peut-être plus de contenu ici.",
   "Your edit could not be saved:": "Votre modification n’a pas pu être enregistrée :",
   "Saved under Messages. It names nobody else, so only you can see it.": "Enregistré dans Messages. Personne d’autre n’y est mentionné : il n’est visible que par vous.",
+  "Who can reply": "Qui peut répondre",
+  "Embed": "Intégrer",
+  "The author has limited who can reply.": "L’auteur a limité les réponses.",
+  "Translate": "Traduire",
 };

@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "メンバーにはさらに表示される場合があります。",
   "Your edit could not be saved:": "編集を保存できませんでした：",
   "Saved under Messages. It names nobody else, so only you can see it.": "「メッセージ」に保存しました。ほかの人へのメンションがないため、あなたにだけ表示されます。",
+  "Who can reply": "返信できる人",
+  "Embed": "埋め込み",
+  "The author has limited who can reply.": "返信は制限されています。",
+  "Translate": "翻訳",
 };

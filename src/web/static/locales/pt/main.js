@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "Talvez os membros vejam mais aqui.",
   "Your edit could not be saved:": "Não foi possível salvar sua edição:",
   "Saved under Messages. It names nobody else, so only you can see it.": "Salva em Mensagens. Ela não menciona mais ninguém, então só você pode vê-la.",
+  "Who can reply": "Quem pode responder",
+  "Embed": "Incorporar",
+  "The author has limited who can reply.": "O autor limitou as respostas.",
+  "Translate": "Traduzir",
 };

@@ -298,4 +298,8 @@ export default {
   "Members may see more here.": "成员在这里或许能看到更多内容。",
   "Your edit could not be saved:": "无法保存你的编辑：",
   "Saved under Messages. It names nobody else, so only you can see it.": "已保存到“私信”。它没有提及其他人，因此只有你能看到。",
+  "Who can reply": "谁可以回复",
+  "Embed": "嵌入",
+  "The author has limited who can reply.": "作者限制了回复。",
+  "Translate": "翻译",
 };
