@@ -213,7 +213,7 @@ impl From<IdentityError> for Failure {
 
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
-        let hint = hint_for(refusal.code);
+        let hint = refusal.reason.and_then(hint_of_reason).unwrap_or(hint_for(refusal.code));
         Self {
             hint: Some(hint.into()),
             hints_at_id: refusal.code == ErrorCode::IdReused,
@@ -271,6 +271,16 @@ const fn hint_by_kind(kind: Kind) -> &'static str {
         Kind::Failed | Kind::OutputClosed => "fix the cause, then retry",
         Kind::Refused(code) => hint_for(code),
     }
+}
+
+/// The hint of a reason to which that of its code does not apply.
+fn hint_of_reason(reason: Reason) -> Option<&'static str> {
+    let hints = [
+        (Reason::RepliesLimited, "write a post of your own instead"),
+        (Reason::SingleSignOnOnly, "log in to the web UI, and create a login code in its settings"),
+        (Reason::AccessPaused, "log in to the web UI with single sign-on"),
+    ];
+    hints.into_iter().find(|(known, _)| *known == reason).map(|(_, hint)| hint)
 }
 
 /// What a person can do about a refusal.

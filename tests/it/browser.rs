@@ -30,6 +30,7 @@ mod languages;
 mod late;
 mod length;
 mod mistakes;
+mod organisation;
 mod partitions;
 mod phone;
 mod pictures;

@@ -26,6 +26,7 @@ mod hosting;
 mod inputs;
 mod jobs;
 mod media;
+mod organisation;
 mod refusals;
 mod services;
 mod setup;

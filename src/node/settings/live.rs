@@ -20,6 +20,8 @@ pub(crate) fn update((topology, settings): (&mut Topology, &mut Settings), new: 
     topology.web.contact = contact;
     settings.engine = new.engine;
     settings.email = new.email;
+    settings.sso = new.sso;
+    settings.translation = new.translation;
     settings.alerts = new.alerts;
     settings.federation = new.federation;
     settings.backup = new.backup;

@@ -51,7 +51,7 @@ impl IntoResponse for Authorization<'_> {
             @if let Some(sso) = self.sso.filter(|_| self.me.is_none()) {
                 p {
                     a.button.primary href=(sso_link(&format!("/oauth/authorize?{query}"), self.is_forced)) {
-                        (locale.markup("Log in with {provider}", &[("provider", html! { (sso.name) })]))
+                        (locale.markup("Log in with {sso}", &[("sso", html! { (sso.name) })]))
                     }
                 }
                 @if sso.is_only { p { (locale.text("Only administrators and bots have passwords here.")) } }

@@ -149,7 +149,7 @@ export async function logOut(id, next = "/") {
   setLeaving(null);
   hangUp();
   for (const key of Object.keys(localStorage)) if (key.startsWith(draftKey(id, ""))) localStorage.removeItem(key);
-  localStorage.removeItem("push");
+  if (localStorage.getItem("push")?.includes(`"${id}"`)) localStorage.removeItem("push");
   startAgain(next);
 }
 

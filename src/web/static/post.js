@@ -300,7 +300,7 @@ function draw({ outer, status, place, isPinned, more }) {
     ${!isMain && html`<${AudienceMarks} id=${audience} of=${status} />`}
     ${tellsParent && html`<${ReplyTo} id=${parent} status=${status} isSpoken=${Boolean(place)} />`}
     <${Text} status=${status} id=${text} mayFold=${!isMain} />
-    ${site.value.translation && html`<${TranslationOffer} status=${status} />`}
+    ${site.value.translation && html`<${TranslationOffer} status=${status} Text=${Text} />`}
     ${
       isMain &&
       html`<p class="when">

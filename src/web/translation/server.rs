@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderValue, Method, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -46,8 +46,9 @@ struct Response {
     detected_language: Value,
 }
 
+/// It has no `Retry-After`, which would make clients repeat the request for as long as the server fails.
 fn unavailable() -> ApiError {
-    ApiError::unavailable("The translation service is not available. Try again later")
+    ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "The translation service is not available. Try again later")
 }
 
 impl<'a> Server<'a> {

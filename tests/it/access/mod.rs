@@ -1,5 +1,6 @@
 //! E-mail, alerts and moderation with real processes.
 
+mod accounts;
 mod alerts;
 mod full_disk;
 mod mail;

@@ -82,11 +82,11 @@ fn check_policies(peer: &Peer, ann: &App, cat: &App) {
     let policy = json!({"canLike": rule, "canReply": rule, "canAnnounce": rule, "canQuote": rule});
     let post = copy(ann, &peer.note("bo", "for friends", json!({"interactionPolicy": policy})));
     peer.followed_by("bo", ann);
-    for (user, expected) in [(cat, 422), (ann, 200)] {
+    for (user, expected) in [(cat, [403, 422, 422, 422]), (ann, [200; 4])] {
         let reply =
             user.ask("POST", "/api/v1/statuses", &json!({"status": "hi", "in_reply_to_id": post["id"]}).to_string());
         let [like, boost] = ["/favourite", "/reblog"].map(|action| user.ask("POST", &path(&post, action), "{}").0);
-        assert_eq!([reply.0, like, boost, quote(user, &post).0], [expected; 4]);
+        assert_eq!([reply.0, like, boost, quote(user, &post).0], expected);
     }
     let [reply, like, boost] = ["Create", "Like", "Announce"].map(|kind| peer.take(kind));
     for rejected in [&like, &boost["id"]] {

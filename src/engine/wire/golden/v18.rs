@@ -7,12 +7,15 @@ use crate::replica::payload::Payload as _;
 use gaggle_base::error::{Reason, Refusal};
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
+use gaggle_protocol::model::blocklist::{Blocklist, ListedBlock};
 use gaggle_protocol::model::cluster::alert::{ActiveAlarm, AlarmKind};
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::federation::{ActorDraft, DomainRule, Severity};
 use gaggle_protocol::model::job::Task;
+use gaggle_protocol::model::media::site::SitePictures;
 use gaggle_protocol::model::payload::Payload;
 use gaggle_protocol::model::posts::post::{PostId, Visibility};
+use gaggle_protocol::model::posts::reply_policy::{ReplyBarrier, ReplyDefaults, ReplyPolicy};
 use gaggle_protocol::model::record::{Record, RecordKey, Value};
 use gaggle_protocol::model::remote::{FederatedView, RemoteActor, RemoteProfile, RemoteTally};
 use gaggle_protocol::model::requests::command::{Action, PostRef};
@@ -26,6 +29,7 @@ use gaggle_protocol::model::users::admin::{Category, Classification};
 use gaggle_protocol::model::users::bulk::{BulkOutcome, Skip};
 use gaggle_protocol::model::users::preferences::WebVisibility;
 use gaggle_protocol::model::users::site_notice::Subject;
+use gaggle_protocol::model::users::sso::{Member, Standing};
 use gaggle_protocol::wire::event_states::{OutsideService, State};
 
 #[test]
@@ -132,4 +136,46 @@ fn outcomes_have_their_golden_bytes() {
         ("StandingQuery.Warnings", Value::of(&StandingQuery::Warnings(user))),
     ];
     check("wire-18-outcomes.txt", samples.into_iter().map(|(name, value)| sample(name, value)).collect());
+}
+
+#[test]
+fn the_records_of_an_organisation_have_their_golden_bytes() {
+    let id = UserId([9; 16]);
+    let member = Member {
+        identity: id,
+        client: id,
+        linked: Some(Hlc(1)),
+        refresh_token: Some("t".into()),
+        checked: Wall(2),
+        standing: Standing::Paused,
+        confirmed: Some((id, Wall(3))),
+    };
+    let failure = Some((Wall(3), "f".into()));
+    let list =
+        Blocklist { url: "u".into(), admin: Some(id), fetched: Wall(2), domains: 1, failure, subscribed: Wall(1) };
+    let row = ListedBlock { list: id, rule: DomainRule::new("d".into(), Severity::Silence), held_follows: Some(2) };
+    let defaults = ReplyDefaults {
+        public: ReplyPolicy::Followers,
+        unlisted: ReplyPolicy::Following,
+        private: ReplyPolicy::FollowersAndFollowing,
+    };
+    let record = |collection: Collection, key: RecordKey, value: Value| {
+        sample(&format!("Record.{collection:?}"), Payload::Record(Record { collection, key, value }))
+    };
+    let details = PostDetails {
+        reply_policy: Some(ReplyPolicy::Mentioned),
+        reply_barrier: Some(ReplyBarrier::Approval),
+        ..PostDetails::default()
+    };
+    let pictures = SitePictures { categories: [("c".into(), vec!["e".into()])].into(), ..SitePictures::default() };
+    let samples = vec![
+        record(Collection::SsoAccount, RecordKey::Id(id), Value::of(&id)),
+        record(Collection::SsoMember, RecordKey::Id(id), Value::of(&member)),
+        record(Collection::ReplyDefaults, RecordKey::Own, Value::of(&defaults)),
+        record(Collection::Blocklist, RecordKey::Id(id), Value::of(&list)),
+        record(Collection::ListedBlock, RecordKey::Id(id), Value::of(&row)),
+        sample("PostDetails", Value::of(&details)),
+        sample("SitePictures", Value::of(&pictures)),
+    ];
+    check("wire-18-organisation.txt", samples);
 }

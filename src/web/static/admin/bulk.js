@@ -37,7 +37,7 @@ const TYPES = { "": ["disable", "silence", "suspend"], pending: ["approve", "rej
 const REASONS = {
   role: t("Its role is not lower than yours."),
   deleted: t("It is deleted."),
-  no_login: t("It has no login on this site."),
+  no_login: t("It has no active login on this site."),
   locked: t("It is locked. Unlock it first."),
   overruled: t("The staff have decided about it since."),
   unsanctioned: t("It has no such sanction by the staff."),

@@ -110,7 +110,7 @@ function AccountForm() {
     const data = new FormData(form);
     const created = await requestOnce("/api/gaggle/admin/accounts", { username: data.get("username"), email: data.get("email") || undefined, bot: data.has("bot") });
     showLink(t("Login link for @{name}", { name: created.username }), created);
-    if (created.mailed) notice.set(t("A login link is also being sent by e-mail."));
+    if (created.mailed) notice.set(t("The user is told of the account by e-mail."));
   });
   return html`<form class="form" onSubmit=${onSubmit}>
     <label>${t("Username (no spaces or accents)")} <input name="username" required autofocus autocomplete="off" autocapitalize="none" spellcheck=${false} /></label>

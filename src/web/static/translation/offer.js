@@ -22,8 +22,8 @@ const canTranslate = ({ visibility, members_only: isForMembers }) =>
 /** @type {(status: Status) => unknown[]} A post may state the wrong language, so its menu always has the item. */
 export const translateItems = (status) => (canTranslate(status) ? [["note", t("Translate"), () => shown.set([...shown.value, status.id])]] : []);
 
-/** @param {{ status: Status }} props */
-export function TranslationOffer({ status }) {
+/** @param {{ status: Status, Text: Function }} props `Text` draws the text of a post. */
+export function TranslationOffer({ status, Text }) {
   /** @type {string[]} */
   const ids = useSignal(shown);
   const isShown = ids.includes(status.id);
@@ -33,6 +33,6 @@ export function TranslationOffer({ status }) {
     canTranslate(status) &&
     (isForeign || isShown) &&
     html`<button class="link" data-action="translate" aria-expanded=${String(isShown)} onClick=${toggle}>${isShown ? t("Show less") : t("Translate")}</button>
-      ${isShown && html`<${Translation} key=${status.edited_at} status=${status} isForeign=${isForeign} />`}`
+      ${isShown && html`<${Translation} key=${status.edited_at} status=${status} isForeign=${isForeign} Text=${Text} />`}`
   );
 }

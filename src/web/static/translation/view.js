@@ -4,7 +4,6 @@ import { html, useEffect, useState } from "../vendor/preact-htm.js";
 import { ownContent } from "../components/embeds.js";
 import { requestOnce } from "../federation/remote.js";
 import { locale, t } from "../lib/i18n.js";
-import { Text } from "../post.js";
 
 /**
  * @typedef {object} Translated
@@ -23,8 +22,8 @@ function creditOf({ detected_source_language: source, provider }) {
   return t("Translated by {provider}. Original language: {language}.", { provider, language: new Intl.DisplayNames(locale, { type: "language" }).of(source) });
 }
 
-/** @param {{ status: import("../lib/entities.js").Status, isForeign: boolean }} props `isForeign` if it states another language than the reader's. */
-export default function Translation({ status, isForeign }) {
+/** @param {{ status: import("../lib/entities.js").Status, isForeign: boolean, Text: Function }} props `isForeign` if it states another language than the reader's. */
+export default function Translation({ status, isForeign, Text }) {
   const [detects, setDetects] = useState(!isForeign);
   const [{ translated, error }, setResult] = useState({});
   useEffect(() => {

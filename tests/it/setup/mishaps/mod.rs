@@ -122,7 +122,10 @@ impl Life {
         let Self { ann, peer, .. } = self;
         if outcome != Serves {
             site.first().wait_for("status", ACCEPT).await;
-            assert_fails(&site.first().gaggle("backup create new --supersedes real.backup").await, 1, "real.backup");
+            // While the other hosts start, there is another reason to reject it.
+            let supersede = "backup create new --supersedes real.backup";
+            site.first().wait_for(supersede, "real.backup").await;
+            assert_fails(&site.first().gaggle(supersede).await, 1, "real.backup");
         }
         if outcome == Closed {
             assert_fails(&site.first().gaggle("backup now").await, 1, "found no data");
