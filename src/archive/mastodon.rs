@@ -7,8 +7,7 @@ use super::html;
 use super::items::{list, parse_micros, text};
 use super::old_post::{OldMedia, OldPost, Skipped, host_of, printable, with_domain};
 use super::old_profile::{Choices, OldProfile};
-use gaggle_client::v2::{Collection, QuotePolicy, Visibility};
-use gaggle_client::v2::{ReplyDefaults, ReplyPolicy};
+use gaggle_client::v2::{Collection, QuotePolicy, ReplyDefaults, ReplyPolicy, Visibility};
 
 /// The file with the posts.
 pub(super) const OUTBOX: &str = "outbox.json";
@@ -141,7 +140,7 @@ fn reply_policy(activity: &Value) -> Option<ReplyPolicy> {
         uri => ["followers", "following"].into_iter().find(|name| uri.rsplit('/').next() == Some(name)),
     };
     let approved = list(rule.get("automaticApproval").unwrap_or(&rule["always"]));
-    ReplyPolicy::named(approved.iter().filter_map(name)).ok()?.limit()
+    ReplyPolicy::named(approved.iter().filter_map(name)).ok()
 }
 
 fn reply_defaults(policies: &Value) -> ReplyDefaults {

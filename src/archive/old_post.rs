@@ -25,7 +25,7 @@ pub(super) struct OldPost {
     pub(super) visibility: Visibility,
     /// Who could quote it, if the archive says.
     pub(super) quote_policy: Option<QuotePolicy>,
-    /// Who could reply to it, if that was limited.
+    /// Who could reply to it, if the archive says. Otherwise the account's default applies.
     pub(super) reply_policy: Option<ReplyPolicy>,
     pub(super) media: Vec<OldMedia>,
     /// What had to be changed, for the report.

@@ -230,7 +230,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
         QuotePolicy::Followers if !visibility.is_restricted() => followers.clone(),
         QuotePolicy::Public | QuotePolicy::Followers | QuotePolicy::Nobody => json!(actor),
     };
-    let can_reply = post.details.reply_policy.map(|policy| {
+    let can_reply = post.details.reply_policy.map_or(json!([everybody]), |policy| {
         Value::from_iter(policy.collections().map(|name| format!("{actor}/{name}")).chain([actor.clone()]))
     });
     let (to, cc): (Vec<Value>, Vec<Value>) = match visibility {
@@ -251,9 +251,7 @@ fn activity(post: &PostView, accounts: &Accounts, base: &str) -> ApiResult<Value
         "content": entity["content"], "tag": tags.collect::<Vec<_>>(),
         "attachment": post.attachments().iter().filter_map(document).collect::<Vec<_>>(),
     });
-    if let Some(allowed) = can_reply {
-        note["interactionPolicy"]["canReply"] = json!({"automaticApproval": allowed});
-    }
+    note["interactionPolicy"]["canReply"] = json!({"automaticApproval": can_reply});
     if let Some(language) = entity["language"].as_str() {
         note["contentMap"][language] = entity["content"].clone();
     }

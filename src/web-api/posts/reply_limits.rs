@@ -11,7 +11,7 @@ use gaggle_client::v2::{
 };
 use gaggle_web::entities::interaction_policy;
 use gaggle_web::error::{ApiError, ApiResult};
-use gaggle_web::params::{Params, present};
+use gaggle_web::params::Params;
 use gaggle_web::response::json;
 use gaggle_web::server::api_routes::{ApiRoutes, Scope};
 use gaggle_web::server::caller::{Caller, User};
@@ -27,32 +27,35 @@ pub(crate) fn routes() -> ApiRoutes {
         .delete(DEFAULTS, Scope("write:accounts"), reset)
 }
 
-/// Who may interact in one way. The second name of each list is that of older apps.
+/// Who may interact in one way. The second name of each list is that of older apps. Without a type, a list also has the values
+/// of `name[0]`, as GoToSocial's forms write them.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Rule {
-    #[serde(deserialize_with = "present")]
-    automatic_approval: Option<Vec<String>>,
-    #[serde(deserialize_with = "present")]
-    always: Option<Vec<String>>,
-    manual_approval: Vec<String>,
-    with_approval: Vec<String>,
+    automatic_approval: Json,
+    always: Json,
+    manual_approval: Json,
+    with_approval: Json,
+}
+
+/// The names in a list, if the request has it.
+fn names(list: &Json) -> Option<impl Iterator<Item = &str>> {
+    Some(list.as_array()?.iter().filter_map(Json::as_str).filter(|name| !name.is_empty()))
 }
 
 impl Rule {
     fn policy(&self) -> ApiResult<Option<ReplyPolicy>> {
-        if self.manual_approval.iter().chain(&self.with_approval).any(|name| !name.is_empty()) {
+        if [&self.manual_approval, &self.with_approval].into_iter().filter_map(names).flatten().next().is_some() {
             return Err(ApiError::unsupported("manual approval of replies, likes or boosts"));
         }
-        let names = self.automatic_approval.as_ref().or(self.always.as_ref());
-        let parse =
-            |names: &Vec<String>| ReplyPolicy::named(names.iter().map(String::as_str).filter(|name| !name.is_empty()));
-        names.map(parse).transpose().map_err(ApiError::invalid)
+        let names = names(&self.automatic_approval).or(names(&self.always));
+        names.map(ReplyPolicy::named).transpose().map_err(ApiError::invalid)
     }
 }
 
 /// The rules by the names of the interactions.
 #[derive(Default, Deserialize)]
+#[serde(transparent)]
 struct Policy(BTreeMap<String, Rule>);
 
 impl Policy {

@@ -68,13 +68,14 @@ async fn emoji_have_categories() {
         image::RgbImage::new(8, 8).save(team.single.path(name)).unwrap();
     }
     let import = ["emoji", "import", "--category", "Birds", "duck.png", "wild-goose.png", "--json"];
-    team.single.gaggle(&import, b"").await.json();
+    assert_eq!(team.single.gaggle(&import, b"").await.status, Some(0));
     let mut sort = |body: Value| team.ann.send("PUT", "/api/gaggle/admin/emoji_categories", &body).status;
     assert_ne!(sort(json!({"shortcodes": ["swan"], "category": "Birds"})), 200);
     assert_eq!(sort(json!({"shortcodes": ["duck"], "category": "x".repeat(41)})), 422);
     assert_eq!(sort(json!({"shortcodes": ["duck"]})), 200);
     let all = team.ann.get("/api/v1/custom_emojis").ok();
-    assert_eq!([each(&all, "/shortcode"), each(&all, "/category")], [["duck", "wild_goose"], ["", "Birds"]]);
+    assert_eq!(each(&all, "/shortcode"), ["duck", "wild_goose"]);
+    assert_eq!([&all[0]["category"], &all[1]["category"]], [&Value::Null, &json!("Birds")]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -54,7 +54,7 @@ impl Drop for Provider {
 
 impl Page {
     /// Clicks a link, which `click` cannot, because a link is never `:enabled`.
-    fn follow_link(&self, selector: &str) {
+    fn click_link(&self, selector: &str) {
         self.wait_until(&format!("document.querySelector({selector:?})"));
         self.ask(&format!("document.querySelector({selector:?}).click()"));
     }
@@ -88,7 +88,7 @@ async fn a_member_logs_in_although_a_host_is_killed_in_the_middle() {
     for id in ["a", "b", "c"] {
         let file = site.path(id).join("site.toml");
         let text = std::fs::read_to_string(&file).unwrap();
-        std::fs::write(file, text.replace(&format!("url = \"https://{NAME}\"\n"), "")).unwrap();
+        std::fs::write(file, text.replace(&format!("https://{NAME}"), &format!("http://{first}"))).unwrap();
     }
     site.start(&["A1", "B1", "C1"]).await;
     site.wait("A1", "three gateways", |status| states(status) == ["ready"; 3]).await;
@@ -97,7 +97,7 @@ async fn a_member_logs_in_although_a_host_is_killed_in_the_middle() {
     maria.open(&first);
     maria.wait_for_text("Log in with Directory");
     maria.check_accessibility("sso-login");
-    maria.follow_link("[data-action=sso]");
+    maria.click_link("[data-action=sso]");
     maria.enter_at_provider("maria.garcia");
     maria.wait_for("input[value=consent] ~ button");
     site.kill("A1");
@@ -114,7 +114,7 @@ async fn a_member_logs_in_although_a_host_is_killed_in_the_middle() {
 
     maria.open(&format!("{first}/settings"));
     maria.click("[data-action=login-code]");
-    maria.follow_link("dialog [data-action=confirm-sso]");
+    maria.click_link("dialog [data-action=confirm-sso]");
     maria.enter_at_provider("maria.garcia");
     maria.consent_at_provider();
     maria.click("[data-action=login-code]");

@@ -81,7 +81,7 @@ async fn an_own_rule_wins_and_only_a_good_fetch_lifts_a_block() {
     wait_for_alarm(&site, Some("cannot be fetched")).await;
 
     one.set(200, "e.example\n");
-    site.gaggle(&["federation", "refresh", "--json"], b"").await.json();
+    assert_eq!(site.gaggle(&["federation", "refresh"], b"").await.status, Some(0));
     assert_eq!(blocks(&mut ann), ["a.example suspend", "b.example silence", "e.example suspend"]);
     wait_for_alarm(&site, None).await;
     ann.send("DELETE", &format!("{LISTS}/{id}"), &Value::Null).ok();

@@ -65,8 +65,9 @@ async fn a_limit_admits_exactly_its_groups() {
         assert_eq!(ann.ask("POST", STATUSES, &body).0, 422, "{body}");
     }
     for name in ["automatic_approval][0", "automatic_approval][", "always][0"] {
-        let form = format!("status=form&interaction_policy[can_reply][{name}]=author");
-        assert_eq!(reply(&fan, &forms::send(&ann, "POST", STATUSES, &[], form).json).0, 403, "{name}");
+        let form = format!("status=form&interaction_policy[can_reply][{name}]=followers");
+        let status = forms::send(&ann, "POST", STATUSES, &[], form).json;
+        assert_eq!([&fan, &stranger].map(|reader| reply(reader, &status).0), [200, 403], "{name}");
     }
 }
 

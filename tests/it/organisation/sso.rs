@@ -13,7 +13,7 @@ use gaggle_testkit::http::posts::eventually;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::site::{self, Site, states};
 
-const GROUPS: &str = "allowed_groups = 'staff'\nadmin_groups = 'it'\ncheck_every = '1s'\n";
+const GROUPS: &str = "allowed_groups = 'staff'\nadmin_groups = 'it'\ncheck_every = '1s'\n[alerts]\nafter = '1s'\n";
 
 impl Visitor {
     /// Goes to the provider, and returns the path that leads back.

@@ -88,7 +88,7 @@ async fn every_text_of_a_post_is_translated_once() {
     let status =
         posts::post(&ann, &json!({"status": "Gans <b>", "spoiler_text": "Gans!", "language": "de", "poll": poll}));
     let expected = json!({
-        "content": "<p>goose &lt;b&gt;</p>", "spoiler_text": "goose!", "media_attachments": [],
+        "content": "<p>goose <span>&lt;</span>b&gt;</p>", "spoiler_text": "goose!", "media_attachments": [],
         "poll": {"id": status["poll"]["id"], "options": [{"title": "goose"}, {"title": "a < b"}]},
         "detected_source_language": "de", "language": "en", "provider": "LibreTranslate",
     });

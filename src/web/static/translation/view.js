@@ -35,11 +35,11 @@ export default function Translation({ status, isForeign, Text }) {
     return () => void (isWanted = false);
   }, [detects]);
 
-  const { emojis, mentions, quote } = status;
+  const { emojis, mentions, account } = status;
   /** @type {Translated["media_attachments"]} */
   const described = translated?.media_attachments.filter((/** @type {{ description: string }} */ one) => one.description) ?? [];
   return html`<div class="translation">
-    ${translated && html`<${Text} status=${{ ...translated, content: ownContent({ ...translated, quote }), emojis, mentions, media_attachments: [] }} />`}
+    ${translated && html`<${Text} status=${{ ...translated, content: ownContent({ ...status, content: translated.content }), account, emojis, mentions, media_attachments: [] }} />`}
     ${
       described.length > 0 &&
       html`<details class="hint">
