@@ -23,6 +23,12 @@ pub(super) fn to_markdown(html: &str) -> Option<String> {
     is_formatted.then(|| Writer { is_markdown: true, ..Writer::default() }.write(html))
 }
 
+/// The source of a post that looks like some HTML, and whether it is Markdown.
+pub fn to_source(html: &str) -> (String, bool) {
+    let markdown = to_markdown(html).filter(|markdown| is_faithful(markdown, html));
+    markdown.map_or_else(|| (to_text(html), false), |markdown| (markdown, true))
+}
+
 /// Whether some Markdown shows all the text of its HTML, and no sign of its own.
 pub(super) fn is_faithful(markdown: &str, html: &str) -> bool {
     let Ok(source) = PostText::stored(printable(markdown)) else { return false };

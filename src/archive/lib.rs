@@ -31,6 +31,7 @@ mod twitter;
 use std::fs::File;
 
 pub use destination::{Destination, Picture, ResolveError, UploadError};
+pub use html::to_source;
 pub use options::{ListKind, Options};
 pub use report::{Error, Report};
 

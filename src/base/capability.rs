@@ -36,3 +36,5 @@ pub const BLOCKLISTS: u16 = 18;
 pub const EMOJI_CATEGORIES: u16 = 18;
 /// A bulk action disables logins.
 pub const BULK_DISABLE: u16 = 18;
+/// An account's choices to have no feed, and to post for members only by default.
+pub const NARROW_DEFAULTS: u16 = 18;

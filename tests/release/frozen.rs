@@ -103,6 +103,7 @@ const FROZEN: &[(&str, &str)] = &[
     ("wire-18-endings.txt", "fb388f76a5128d75f64922f771802dd1ddba765237b65d658aa4222517308282"),
     ("host-version-18.txt", "dc58db71bf4c06b8a30d3298654eb57f93af2483970e52fef9b83ef8e117f163"),
     ("wire-18-kinds.txt", "54e562222b1e808882797473f3ab178e7dca6263b3dcff213260bedd07cd4cf4"),
+    ("wire-18-organisation.txt", "70866f0ae90ad84632d4e493a7ec50933c06008ba7d39fc6d17a5be5e207971d"),
     ("wire-18-outcomes.txt", "7bbcffc392853f26ce88111528d102c7403f4ff4764025f63d2d4b69d06caa37"),
     ("hosts-version-9-apart.txt", "37d07105c9b2db3f6ea34fd305d6f057a3c1893c4933bbded559670b5e174dd5"),
     ("host-262ff237-continued.txt", "3c13f7720d30d824588f065eea933187d83290966bf6145b5b1cdfe8c221eddf"),

@@ -8,6 +8,7 @@ use gaggle_base::topology::AckLevel;
 use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::media::site::category;
 use gaggle_protocol::model::record::RecordKey;
+use gaggle_protocol::model::record::Value;
 use gaggle_protocol::model::requests::command::Action;
 use gaggle_protocol::model::requests::operation::Operation;
 use gaggle_protocol::model::users::admin::Event;
@@ -26,7 +27,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn sort_emoji(&self, names: &[Hashtag], typed: &str, by: Option<UserId>) -> Result<(), ClientError> {
         self.require(capability::EMOJI_CATEGORIES).await?;
-        let value = category(typed).map_err(ClientError::Invalid)?;
+        let value = category(typed).map_err(ClientError::Invalid)?.map_or(Value::Off, Value::Text);
         let known = self.site_pictures().await?.emoji;
         if let Some(name) = names.iter().find(|name| !known.contains_key(name.as_str())) {
             return Err(ClientError::Invalid(format!("there is no emoji :{name}:")));

@@ -77,8 +77,9 @@ impl Translator {
 
 /// That release cannot decode a notice of a failure, so it gets one with only a text. Omitting it would end a list early.
 fn downgrade_notice(notification: &mut Notification) {
-    let is_new =
-        |notice: &&mut Box<NoticeView>| matches!(notice.subject, Subject::Unpublished | Subject::Unsent { .. });
+    let is_new = |notice: &&mut Box<NoticeView>| {
+        matches!(notice.subject, Subject::Unpublished | Subject::Unsent { .. } | Subject::Narrowed { .. })
+    };
     if let Some(notice) = notification.notice.as_mut().filter(is_new) {
         let (title, text) = notice.summary();
         notice.subject =

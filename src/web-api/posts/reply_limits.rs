@@ -103,8 +103,12 @@ impl ReplyParams {
         caller: &Caller,
         visibility: Option<Visibility>,
     ) -> ApiResult<Option<ReplyPolicy>> {
-        match self.interaction_policy.replies(visibility.unwrap_or(Visibility::Public))? {
-            Some(ReplyPolicy::Everybody) if !caller.client.supports(capability::REPLY_LIMITS).await? => Ok(None),
+        let visibility = visibility.unwrap_or(Visibility::Public);
+        let limits_nobody = |policy: ReplyPolicy| policy.names(visibility) == ReplyPolicy::Everybody.names(visibility);
+        match self.interaction_policy.replies(visibility)? {
+            Some(policy) if limits_nobody(policy) && !caller.client.supports(capability::REPLY_LIMITS).await? => {
+                Ok(None)
+            }
             Some(policy) => caller.require(capability::REPLY_LIMITS).await.map(|()| Some(policy)),
             None => Ok(None),
         }

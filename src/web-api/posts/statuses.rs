@@ -331,7 +331,8 @@ async fn publish(
         members_only,
         ..NewPost::new(text)
     };
-    let defaults = Defaults { sensitive: params.sensitive.is_none() };
+    let is_open = parent.is_none() && params.members_only.or(params.local_only).or(params.federated).is_none();
+    let defaults = Defaults { sensitive: params.sensitive.is_none(), audience: is_open.then_some(true) };
     let draft = Draft { post, parent, quote: quoted, media, defaults: Some(defaults) };
     if let Some(at) = later {
         let schedule = Action::Schedule(draft, at);

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use crate::common::formats;
 use crate::common::writes::text_op;
 use crate::users::profile_extras::ExtraParams;
+use gaggle_base::capability;
 use gaggle_base::convert;
 use gaggle_client::text::graphemes;
 use gaggle_client::v2::Action;
@@ -119,6 +120,7 @@ struct UpdateParams {
     locked: Option<bool>,
     bot: Option<bool>,
     discoverable: Option<bool>,
+    enable_rss: Option<bool>,
     fields_attributes: Records<FieldParams>,
     source: SourceParams,
 }
@@ -140,6 +142,7 @@ struct SourceParams {
     sensitive: Option<bool>,
     language: Option<String>,
     status_content_type: Option<String>,
+    members_only: Option<bool>,
 }
 
 async fn read_editable(User(caller): User) -> ApiResult {
@@ -168,6 +171,9 @@ async fn change(caller: &Caller, request: Request) -> ApiResult<Profile> {
     let mut fields = params.fields_attributes.0.as_deref().map(fields).transpose()?;
     let more_fields = fields.as_mut().map(Preferences::split_off_fields);
     let extra_ops = extra.writes(caller, more_fields).await?;
+    if params.enable_rss == Some(false) || params.source.members_only == Some(true) {
+        caller.require(capability::NARROW_DEFAULTS).await?;
+    }
     let markdown = formats::flag(params.source.status_content_type.as_deref());
     let preferences = vec![preferences(&params, fields.as_deref(), markdown)];
     let mut ops = Vec::new();
@@ -215,6 +221,8 @@ fn preferences(params: &UpdateParams, fields: Option<&[(String, String)]>, markd
         "sensitive": params.source.sensitive,
         "language": params.source.language,
         "markdown": markdown,
+        "members_only": params.source.members_only,
+        "feed": params.enable_rss,
         "fields": fields,
     });
     patch.to_string()

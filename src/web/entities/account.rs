@@ -324,6 +324,8 @@ pub fn own_account(profile: &Profile, base: &str, site: &SitePictures) -> Value 
         "status_content_type": Format::of(preferences.markdown).media_type(),
         "web_visibility": profile.web_visibility.unwrap_or_default(),
         "noindex": profile.noindex.is_some(),
+        "members_only": preferences.members_only == Some(true),
+        "enable_rss": preferences.feed != Some(false),
         "note": profile.about,
         "fields": fields.collect::<Vec<_>>(),
         "follow_requests_count": profile.follow_requests,

@@ -20,7 +20,7 @@ use gaggle_client::v2::site_notice::GROUP_SPAN_US as SPAN_US;
 use gaggle_client::v2::{Notification, NotificationKind, PostView};
 
 /// The API's names for the types of notification that Gaggle has, each with a kind that can have it.
-const TYPES: [(&str, NotificationKind); 19] = [
+const TYPES: [(&str, NotificationKind); 20] = [
     ("status", NotificationKind::Status),
     ("mention", NotificationKind::Mention),
     ("mention", NotificationKind::Reply),
@@ -40,6 +40,7 @@ const TYPES: [(&str, NotificationKind); 19] = [
     ("admin.appeal", NotificationKind::Site),
     ("scheduled_status.failed", NotificationKind::Site),
     ("email.failed", NotificationKind::Site),
+    ("takeover.narrowed", NotificationKind::Site),
 ];
 /// The types that form groups.
 pub const GROUPED_TYPES: [&str; 4] = ["favourite", "reblog", "follow", "admin.sign_up"];

@@ -62,6 +62,7 @@ pub fn details(one: &Notification, accounts: &Accounts) -> Option<Map<String, Va
         Subject::Appeal { .. } => ("appeal", json!({"id": id, "acct": notice.about})),
         Subject::Unpublished => return Some(Map::new()),
         Subject::Unsent { invitee } => ("invitee", json!(invitee)),
+        Subject::Narrowed { text } => ("changes", json!(text)),
     };
     Some(Map::from_iter([(key.to_owned(), entity)]))
 }

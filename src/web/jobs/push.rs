@@ -239,9 +239,11 @@ fn path(notice: &NoticeView) -> &'static str {
         Subject::SignUp { .. } => "/admin/accounts",
         Subject::Wave { .. } => "/admin/waves",
         Subject::Unpublished => "/scheduled",
-        Subject::Appeal { .. } | Subject::Warning { .. } | Subject::Severed { .. } | Subject::Unsent { .. } => {
-            "/notifications"
-        }
+        Subject::Appeal { .. }
+        | Subject::Warning { .. }
+        | Subject::Severed { .. }
+        | Subject::Unsent { .. }
+        | Subject::Narrowed { .. } => "/notifications",
     }
 }
 

@@ -5,14 +5,14 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderValue, header};
+use axum::response::Response;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::entities::account::account;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
-use crate::oauth::login::log_out;
-use crate::oauth::session::check_origin;
+use crate::oauth::login::{check_origin, log_out, session_user};
 use crate::params::Params;
 use crate::response::{empty_object, json};
 use crate::server::browser::{SESSION_LIFETIME, cookie, own_cookie, set_cookie, set_own_cookie};
@@ -20,6 +20,7 @@ use crate::server::caller::{Caller, Visitor};
 use crate::server::routing::{get, post};
 use crate::server::state::Routes;
 use crate::token::Token;
+use gaggle_base::id::UserId;
 
 const OTHERS: &str = "gaggle-others";
 /// The most accounts in one browser.
@@ -115,10 +116,43 @@ async fn switch(visitor: Visitor, Params(SwitchParams { account }): Params<Switc
         None => None,
     };
 
-    let mut tokens = form_urlencoded::Serializer::new(String::new());
-    let tokens = tokens.extend_keys_only::<_, &str>(others.iter().map(|session| session.token.text())).finish();
     let mut response = empty_object();
-    set_own_cookie(&mut response, &visitor.base, OTHERS, (!others.is_empty()).then_some((&tokens, SESSION_LIFETIME)));
+    set_others(&mut response, &visitor, &others);
     set_cookie(&mut response, &visitor.headers, &visitor.base, chosen.as_ref().map(|session| &session.token));
     Ok(response)
+}
+
+fn set_others(response: &mut Response, visitor: &Visitor, others: &[Session]) {
+    let mut tokens = form_urlencoded::Serializer::new(String::new());
+    let tokens = tokens.extend_keys_only::<_, &str>(others.iter().map(|session| session.token.text())).finish();
+    set_own_cookie(response, &visitor.base, OTHERS, (!others.is_empty()).then_some((&tokens, SESSION_LIFETIME)));
+}
+
+/// Ends the sessions that an account has among the others, so that none outlasts its logout.
+pub(super) async fn end_others_of(visitor: &Visitor, account: &Caller) -> ApiResult<()> {
+    if own_cookie(&visitor.headers, &visitor.base, OTHERS).is_none() {
+        return Ok(());
+    }
+    let is_further = |caller: &Caller| {
+        caller.user().ok() == account.user().ok()
+            && caller.token.as_ref().map(Token::text) != account.token.as_ref().map(Token::text)
+    };
+    for caller in sessions(visitor).await?.into_iter().filter_map(|session| session.caller).filter(is_further) {
+        log_out(&caller).await?;
+    }
+    Ok(())
+}
+
+/// Keeps the session in use among the others, if a user of another account is about to log in and there is space. Returns
+/// whether it has.
+pub(crate) async fn set_aside(visitor: &Visitor, user: UserId, response: &mut Response) -> ApiResult<bool> {
+    if session_user(visitor).await.is_none_or(|caller| caller.user().is_ok_and(|own| own == user)) {
+        return Ok(false);
+    }
+    let others = sessions(visitor).await?;
+    let has_space = others.len() < ACCOUNTS_MAX;
+    if has_space {
+        set_others(response, visitor, &others);
+    }
+    Ok(has_space)
 }

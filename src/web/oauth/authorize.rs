@@ -48,6 +48,8 @@ struct AuthorizeParams {
     code_challenge_method: Option<String>,
     /// Ask for credentials even if a user is logged in. Apps use it to add a second account.
     force_login: Option<bool>,
+    /// The account that the page has named. Another tab may have switched to another since.
+    shown_as: Option<String>,
     /// The name to fill in on the form.
     username: Option<String>,
     /// The user pressed "Cancel".
@@ -133,7 +135,7 @@ impl<'a> Request<'a> {
         let page = Authorization {
             locale: visitor.locale(),
             sso: visitor.gateway.settings.sso.as_ref(),
-            is_forced: params.force_login == Some(true),
+            force_login: params.force_login,
             app: &self.app.name.replace(is_unseen, "").chars().take(APP_NAME_CHARS_MAX).collect::<String>(),
             destination: destination.as_deref(),
             permissions: &scopes.description(),
@@ -188,6 +190,10 @@ async fn grant(
         });
     }
     let session = session_user(&visitor).await.filter(|_| credentials.username.is_none());
+    let me = session.as_ref().and_then(|caller| Some(handle(&caller.me().ok()?.name)));
+    if params.shown_as.is_some() && params.shown_as != me {
+        return Ok(request.page(&visitor, scopes, me.as_deref(), None));
+    }
     let caller = match session.clone() {
         Some(caller) => caller,
         None => match log_in_for_app(&visitor, &credentials, Token::of_browser()?).await {

@@ -301,3 +301,10 @@ fn application(credentials: &Credentials, token: &Token, name: &UserName, device
     let email = credentials.email.as_deref().map(read_address).transpose()?;
     Ok(SignUp { key: token.key(), name: name.clone(), reason, email, device: device_name(token, device) })
 }
+
+pub(super) fn check_origin(visitor: &Visitor) -> ApiResult<()> {
+    if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
+        return Err(ApiError::cross_origin(&visitor.base));
+    }
+    Ok(())
+}

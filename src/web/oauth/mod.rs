@@ -4,7 +4,7 @@
 //! a nameless user whose id is derived from its secret. An authorization code is a device code (see `gaggle device add`)
 //! derived from the whole authorization request, so it can only be exchanged together with that request.
 
-mod account_switch;
+pub(crate) mod account_switch;
 pub mod address_list;
 mod applicants;
 pub mod apps;

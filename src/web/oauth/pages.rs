@@ -28,7 +28,7 @@ pub(super) struct Authorization<'a> {
     /// The provider for single sign-on.
     pub(super) sso: Option<&'a Sso>,
     /// Whether the app has asked for another account than the present one.
-    pub(super) is_forced: bool,
+    pub(super) force_login: Option<bool>,
 }
 
 impl IntoResponse for Authorization<'_> {
@@ -50,7 +50,7 @@ impl IntoResponse for Authorization<'_> {
             @if let Some(error) = self.error { p role="alert" { (locale.translate(error)) } }
             @if let Some(sso) = self.sso.filter(|_| self.me.is_none()) {
                 p {
-                    a.button.primary href=(sso_link(&format!("/oauth/authorize?{query}"), self.is_forced)) {
+                    a.button.primary href=(sso_link(&format!("/oauth/authorize?{query}"), self.force_login)) {
                         (locale.markup("Log in with {sso}", &[("sso", html! { (sso.name) })]))
                     }
                 }
@@ -59,6 +59,7 @@ impl IntoResponse for Authorization<'_> {
             form method="post" action="/oauth/authorize" {
                 @for (name, value) in &self.request { input type="hidden" name=(name) value=(value); }
                 @if let Some(me) = self.me {
+                    input type="hidden" name="shown_as" value=(me);
                     p {
                         (locale.markup("Logged in as {name}.", &[("name", html! { b { (me) } })])) " "
                         a href={ "/oauth/authorize?" (query) "&force_login=true" } { (locale.text("Use another account")) }
@@ -75,9 +76,9 @@ impl IntoResponse for Authorization<'_> {
 }
 
 /// The link that begins a single sign-on which ends at the path `next`.
-pub(crate) fn sso_link(next: &str, is_forced: bool) -> String {
+pub(crate) fn sso_link(next: &str, force_login: Option<bool>) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
-    query.append_pair("next", next).extend_pairs(is_forced.then_some(("force_login", "true")));
+    query.append_pair("next", next).extend_pairs(force_login.map(|value| ("force_login", value.to_string())));
     format!("/auth/sso?{}", query.finish())
 }
 
@@ -185,7 +186,7 @@ mod tests {
                 error,
                 needs_second_factor: true,
                 sso: None,
-                is_forced: false,
+                force_login: None,
             };
             let body = axum::body::to_bytes(page.into_response().into_body(), usize::MAX).await.unwrap();
             let body = String::from_utf8_lossy(&body);

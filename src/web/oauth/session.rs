@@ -6,6 +6,8 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 
+use super::account_switch;
+use super::login::check_origin;
 use crate::entities::account::handle;
 use crate::error::{ApiError, ApiResult};
 use crate::ids;
@@ -13,7 +15,7 @@ use crate::oauth::login::{self, Credentials, SignedUp, name_device, session_user
 use crate::oauth::pages;
 use crate::params::Params;
 use crate::response::empty_object;
-use crate::server::browser::{cookie, is_cross_origin, is_same_origin, older_cookie, set_cookie};
+use crate::server::browser::{cookie, is_cross_origin, older_cookie, set_cookie};
 use crate::server::caller::{Caller, Member, Visitor};
 use crate::server::routing::{get, post};
 use crate::server::state::Routes;
@@ -117,13 +119,6 @@ async fn sign_up(visitor: Visitor, Params((params, credentials)): Params<(SignUp
     Ok(response)
 }
 
-pub(super) fn check_origin(visitor: &Visitor) -> ApiResult<()> {
-    if !is_same_origin(&visitor.method, &visitor.headers, &visitor.base) {
-        return Err(ApiError::cross_origin(&visitor.base));
-    }
-    Ok(())
-}
-
 /// The suspended user who is logged in with this browser, if any.
 pub(crate) async fn suspended_user(Visitor { gateway, base, headers, .. }: &Visitor) -> ApiResult<Option<Caller>> {
     match cookie(headers, base).and_then(|text| Token::parse(&text)) {
@@ -133,13 +128,18 @@ pub(crate) async fn suspended_user(Visitor { gateway, base, headers, .. }: &Visi
 }
 
 /// Replaces the browser's previous session with the one of `token`.
-pub(crate) async fn start(visitor: &Visitor, token: &Token, mut response: Response) -> Response {
+pub(crate) async fn start(visitor: &Visitor, token: &Token, response: Response) -> Response {
     let is_another = |before: &Caller| before.token.as_ref().is_some_and(|before| before.text() != token.text());
     if let Some(before) = session_user(visitor).await.filter(is_another)
         && let Err(error) = login::log_out(&before).await
     {
         tracing::debug!(?error, "cannot revoke the browser's previous token");
     }
+    adopt(visitor, token, response).await
+}
+
+/// Makes the browser use the session of `token`.
+pub(crate) async fn adopt(visitor: &Visitor, token: &Token, mut response: Response) -> Response {
     // A user without a password has only this token, so the cookie is set even if naming fails.
     if let Err(error) = name_device(&visitor.gateway, token, &browser_name(&visitor.headers)).await {
         tracing::warn!(?error, "cannot name the browser in the list of devices");
@@ -168,6 +168,9 @@ async fn show_link(visitor: Visitor, uri: Uri, Params(credentials): Params<Crede
 async fn log_out(visitor: Visitor, member: ApiResult<Member>) -> ApiResult {
     if is_cross_origin(&visitor.headers, &visitor.base) {
         return Err(ApiError::cross_origin(&visitor.base));
+    }
+    if let Ok(Member { caller, is_suspended: false }) = &member {
+        account_switch::end_others_of(&visitor, caller).await?;
     }
     let ended = match member {
         // A suspended user cannot add a password, so the only device of an account without one stays valid.

@@ -5,7 +5,7 @@ use maud::html;
 use serde::Deserialize;
 
 use super::cookie::{Newcomer, State, Step};
-use super::login::{config, enter, error_page, expired};
+use super::login::{NAMING_PATH, config, enter, error_page, expired};
 use super::members;
 use crate::entities::site;
 use crate::error::{ApiError, ApiResult};
@@ -22,10 +22,8 @@ use gaggle_client::v2::access::EmailAddress;
 use gaggle_client::v2::{Client, Collection, Operation, Value};
 use gaggle_client::{ClientError, ErrorCode};
 
-pub(super) const PATH: &str = "/auth/username";
-
 pub(super) fn routes() -> Routes {
-    Routes::new().route(PATH, get(show).merge(post(submit)))
+    Routes::new().route(NAMING_PATH, get(show).merge(post(submit)))
 }
 
 /// The newcomer of this browser, and where the login ends.
@@ -42,8 +40,8 @@ async fn form(visitor: &Visitor, name: &str, error: Option<&ApiError>) -> Respon
     let has_rules = !site::rules(&*visitor.gateway.info().await).is_empty();
     let body = html! {
         p { (locale.text("This is your first login here. Others will see and mention you by this name, and it cannot be changed.")) }
-        @if let Some(error) = error { p role="alert" { (locale.translate(error.message())) } }
-        form method="post" action=(PATH) {
+        @if let Some(error) = error { p role="alert" { (locale.translate(error.message().trim_start_matches("Validation failed: "))) } }
+        form method="post" action=(NAMING_PATH) {
             label {
                 (locale.text("Username")) " "
                 input name="username" value=(name) dir="ltr" autocapitalize="none" spellcheck="false" required autofocus;

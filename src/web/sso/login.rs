@@ -10,11 +10,11 @@ use url::Url;
 
 use super::cookie::{Newcomer, Purpose, State, Step};
 use super::members::{self, Found};
-use super::provider::{Failure, Person, Provider, client_key};
+use super::provider::{Failure, Person, Prompt, Provider, client_key};
 use crate::error::{ApiError, ApiResult};
 use crate::hosting::services::{Service, ServiceError, Watched};
 use crate::oauth::login::session_user;
-use crate::oauth::{mail, pages, session};
+use crate::oauth::{account_switch, mail, pages, session};
 use crate::params::Params;
 use crate::response::json;
 use crate::server::caller::{Caller, Visitor};
@@ -34,6 +34,8 @@ const CONFIRMED_FOR: Duration = Duration::from_mins(10);
 const NEXT_BYTES_MAX: usize = 2_000;
 /// Where a link or a confirmation ends.
 const SETTINGS: &str = "/settings";
+/// Where a newcomer chooses a name.
+pub(super) const NAMING_PATH: &str = "/auth/username";
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/auth/sso", get(start)).route("/auth/callback", get(callback))
@@ -101,8 +103,9 @@ async fn start(visitor: Visitor, Params(params): Params<StartParams>) -> Respons
             Some(false) | None => Purpose::LogIn,
         };
         let asks_again = purpose != Purpose::LogIn || params.force_login == Some(true);
+        let prompt = if asks_again { Prompt::Always } else { Prompt::IfNeeded };
         let redirect = |url: &Url| Ok(Redirect::to(url.as_str()).into_response());
-        begin(&visitor.gateway, &visitor.base, purpose, next, asks_again, redirect).await
+        begin(&visitor.gateway, &visitor.base, purpose, next, prompt, redirect).await
     };
     started.await.unwrap_or_else(|error| error_page(&visitor, &error, "/auth/sso"))
 }
@@ -112,7 +115,7 @@ pub async fn begin_link(caller: &Caller) -> ApiResult {
     let purpose = Purpose::Link(caller.user()?);
     let respond = |url: &Url| json(&serde_json::json!({"url": url.as_str()}));
     // Somebody else may still be logged in at the provider.
-    begin(&caller.gateway, &caller.base, purpose, SETTINGS.to_owned(), true, respond).await
+    begin(&caller.gateway, &caller.base, purpose, SETTINGS.to_owned(), Prompt::Always, respond).await
 }
 
 async fn begin(
@@ -120,13 +123,13 @@ async fn begin(
     base: &str,
     purpose: Purpose,
     next: String,
-    asks_again: bool,
+    prompt: Prompt,
     respond: impl FnOnce(&Url) -> ApiResult,
 ) -> ApiResult {
     let provider =
         Provider::discover(config(gateway).await?).await.map_err(|error| provider_failed(gateway, &error))?;
     let redirect_uri = format!("{base}/auth/callback").parse().map_err(ApiError::internal)?;
-    let (url, secrets) = provider.login_url(redirect_uri, asks_again);
+    let (url, secrets) = provider.login_url(redirect_uri, prompt);
 
     let mut response = respond(&url)?;
     response.headers_mut().insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
@@ -159,7 +162,7 @@ async fn callback(visitor: Visitor, Params(params): Params<CallbackParams>) -> R
     };
     let again = match &state {
         Ok(Some(State { step: Step::AtProvider { purpose: Purpose::LogIn, .. }, next, .. })) => {
-            pages::sso_link(next, false)
+            pages::sso_link(next, None)
         }
         Ok(Some(State { step: Step::AtProvider { .. }, next, .. })) => next.clone(),
         Ok(_) | Err(_) => "/auth/sso".to_owned(),
@@ -210,7 +213,12 @@ pub(super) async fn enter(visitor: &Visitor, user: UserId, next: &str) -> ApiRes
     let added = client.write(Operation::add_device(format!("~{user}"), proof)).await;
     added.map_err(|error| visitor.gateway.with_contact(error))?;
 
-    let response = session::start(visitor, &token, Redirect::to(next).into_response()).await;
+    // An app may have asked for another account than the one in use.
+    let mut response = Redirect::to(next).into_response();
+    let response = match account_switch::set_aside(visitor, user, &mut response).await? {
+        true => session::adopt(visitor, &token, response).await,
+        false => session::start(visitor, &token, response).await,
+    };
     Ok((client, State::clear(&visitor.base, response)))
 }
 
@@ -281,7 +289,7 @@ impl Login<'_> {
             email: email.as_deref().and_then(|email| mail::read_address(email).ok()),
             role: self.groups().and_then(|groups| members::role(self.config, groups, None)),
         };
-        let mut response = Redirect::to(super::first_login::PATH).into_response();
+        let mut response = Redirect::to(NAMING_PATH).into_response();
         State::set(gateway, base, Step::Naming(newcomer), next, &mut response).await?;
         Ok(response)
     }

@@ -24,7 +24,7 @@ use crate::hosting::services::ServiceError;
 use crate::outbound::Outbound;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Sso, is_protected};
-use gaggle_client::v2::key_of;
+use gaggle_client::v2::{key_of, sso};
 use gaggle_node::files::http_client::with_causes;
 
 /// How long one request may take, and how large its response may be.
@@ -176,6 +176,14 @@ pub(super) struct Refreshed {
     pub(super) groups: Result<Option<Vec<String>>, ServiceError>,
 }
 
+/// When the provider asks for credentials.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Prompt {
+    IfNeeded,
+    /// A session there does not count.
+    Always,
+}
+
 /// A provider, as its discovery document describes it now.
 pub(super) struct Provider<'a> {
     config: &'a Sso,
@@ -217,8 +225,8 @@ impl<'a> Provider<'a> {
         all.into_iter().map(str::to_owned).collect()
     }
 
-    /// The URL of the provider's login page. With `asks_again`, a session there does not count.
-    pub(super) fn login_url(&self, redirect_uri: Url, asks_again: bool) -> (Url, Secrets) {
+    /// The URL of the provider's login page.
+    pub(super) fn login_url(&self, redirect_uri: Url, prompt: Prompt) -> (Url, Secrets) {
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let scopes = self.scopes();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
@@ -227,7 +235,7 @@ impl<'a> Provider<'a> {
         if scopes.iter().any(|scope| scope == OFFLINE) && !self.config.issuer.contains("//login.microsoftonline.") {
             request = request.add_prompt(CoreAuthPrompt::Consent);
         }
-        if asks_again {
+        if prompt == Prompt::Always {
             request = request.add_prompt(CoreAuthPrompt::Login).set_max_age(Duration::ZERO);
         }
 
@@ -322,7 +330,7 @@ impl<'a> Provider<'a> {
     }
 
     fn identity(&self, subject: &str) -> UserId {
-        key_of(format!("{}\0{subject}", self.config.issuer))
+        sso::identity(&self.config.issuer, subject)
     }
 }
 

@@ -71,7 +71,8 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
   // An edit, a reply and a quote stay where their post does.
   const sources = [changed ?? repliedTo, quotedPost];
   const isInherited = sources.some((source) => source?.members_only);
-  const isForMembers = Boolean(draft.localOnly) || isInherited;
+  const isUsuallyForMembers = Boolean(me.value.source?.members_only) && !parent && !only && visibility !== "direct";
+  const isForMembers = (draft.localOnly ?? isUsuallyForMembers) || isInherited;
   const stays = useSignal(federates) && (isForMembers || sources.some((source) => source?.local_only));
   const isWarning = draft.hasWarning ?? Boolean(warning);
   const update = (change) => {
@@ -96,8 +97,8 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
   const [isPicking, setPicking] = useState(false);
   const [isLimiting, setLimiting] = useState(false);
   const canLimit = !only && visibility !== "direct";
-  // A limit is never out of sight.
-  const showsReplies = canLimit && (isLimiting || (draft.replies ?? "public") !== "public");
+  // A choice is never out of sight.
+  const showsReplies = canLimit && (isLimiting || draft.replies !== undefined);
   const [wasFocused, setFocused] = useState(false);
   const area = useRef();
   const about = useRef();
@@ -183,10 +184,10 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
     if (!canSend) return;
     setAsking(false);
     // An edit keeps it too, in case its post is deleted and it is sent as a new one.
-    const localOnly = isForMembers || changed?.local_only || undefined;
+    const localOnly = isForMembers || changed?.local_only || (isUsuallyForMembers ? false : undefined);
     send({ ...draft, text: written, warning: shown, hasWarning: undefined, isStarted: undefined, visibility, format, language, localOnly, reply: parent, quote: quoted, edit: changed?.id });
     // The editor in a thread stays. It keeps its warning and a narrower audience for the next reply.
-    const kept = { visibility: isWider(usual.visibility, visibility) ? visibility : undefined, localOnly: draft.localOnly, replies: draft.replies, warning: to ? "" : shown };
+    const kept = { visibility: isWider(usual.visibility, visibility) ? visibility : undefined, localOnly: draft.localOnly, replies: draft.replies === "public" ? undefined : draft.replies, warning: to ? "" : shown };
     stored.set(parent && !onDone ? kept : {});
     setEmptied(false);
     setLimiting(false);
@@ -269,7 +270,7 @@ export function Compose({ reply: parent, quote: quoted, edit: changed, posted = 
       ${field("media").value && html`<${DraftAttachments} draft=${field("media")} />`}
       ${poll && html`<${PollFields} draft=${field("poll")} poll=${poll} isEdit=${Boolean(changed?.poll)} />`}
       ${time && html`<${ScheduleField} draft=${field("time")} />`}
-      ${showsReplies && html`<${DraftReplies} value=${draft.replies} visibility=${visibility} onChange=${(replies) => (setLimiting(true), update({ replies }))} />`}
+      ${showsReplies && html`<${DraftReplies} value=${draft.replies} visibility=${visibility} onChange=${(replies) => update({ replies })} />`}
       ${isPicking && html`<${EmojiPicker} onPick=${insertEmoji} onClose=${closePicker} />`}
       ${obstacle && html`<p class="audience-hint" role="status" data-about="obstacle">${obstacle}</p>`}
       ${unknown.length > 0 && html`<p class="audience-hint widened" role="status" data-about="unknown">${unknown.map(noSuchAccount).join(" ")}</p>`}

@@ -158,6 +158,8 @@ export const OTHERS = "other-accounts";
 
 /** Opens `next` as a new page, after the browser's session has changed. */
 export function startAgain(next) {
+  // Otherwise the new page would scroll to where this one was.
+  history.replaceState(null, "");
   localStorage.removeItem(KEPT);
   // Nothing that was read stays in the window, also if somebody goes back to it.
   addEventListener("pageshow", () => location.reload());

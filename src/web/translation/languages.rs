@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::AUTO;
 use crate::server::caches::translation_cache::Languages;
+
+/// The source that asks the server to detect the language.
+pub(super) const AUTO: &str = "auto";
 
 /// The server's codes that apps spell in another way.
 const SPELLINGS: [(&str, &str); 4] = [("zh-Hans", "zh"), ("zh-Hant", "zh-TW"), ("zt", "zh-TW"), ("pb", "pt-BR")];

@@ -6,8 +6,8 @@ use html5gum::{StartTag, Token};
 
 use gaggle_federation::html::{escape, fragment_tokens, sanitise, to_text};
 
-/// Stands for `<` in a text. LibreTranslate unescapes what it returns, which would turn a user's text into a tag.
-const LESS_THAN: char = '\u{f8f0}';
+/// What stands for `<` and `&` in a text. LibreTranslate unescapes what it returns, which would turn a user's text into markup.
+const STAND_INS: [(&str, char); 2] = [("&lt;", '\u{f8f0}'), ("&amp;", '\u{f8f1}')];
 
 fn text(bytes: &[u8]) -> String {
     escape(&String::from_utf8_lossy(bytes))
@@ -42,8 +42,10 @@ pub(super) fn protect(html: &str, shortcodes: &[&str]) -> String {
     let mark = |words: String, name: &&str| {
         words.replace(&format!(":{name}:"), &format!("<span translate=\"no\">:{}:</span>", escape(name)))
     };
-    let less_than = format!("<span translate=\"no\">{LESS_THAN}</span>");
-    rewrite(html, tag, |words| shortcodes.iter().fold(words.replace("&lt;", &less_than), mark))
+    let hide = |words: String, (entity, sign): &(&str, char)| {
+        words.replace(entity, &format!("<span translate=\"no\">{sign}</span>"))
+    };
+    rewrite(html, tag, |words| shortcodes.iter().fold(STAND_INS.iter().fold(words, hide), mark))
 }
 
 /// A translated text as safe HTML. It links to nothing that the original does not.
@@ -54,7 +56,7 @@ pub(super) fn restore(translated: &str, original: &str) -> String {
         Some(href) if !known.contains(&href) => String::new(),
         Some(_) | None => start_tag(tag, ""),
     };
-    let translated = translated.replace(LESS_THAN, "&lt;");
+    let translated = STAND_INS.iter().fold(translated.to_owned(), |html, (entity, sign)| html.replace(*sign, entity));
     sanitise(&rewrite(&sanitise(&translated), tag, |words| words))
 }
 

@@ -21,12 +21,11 @@ use crate::server::caller::Caller;
 use crate::server::state::Gateway;
 use gaggle_client::v2::PostView;
 use gaggle_federation::html;
+use languages::AUTO;
 use server::Server;
 
 /// Who has translated, as readers are told.
 const PROVIDER: &str = "LibreTranslate";
-/// The source that asks the server to detect the language.
-const AUTO: &str = "auto";
 
 /// The targets of each source language, and under `und` those of a post without a language.
 pub async fn offered(gateway: &Gateway) -> ApiResult<BTreeMap<String, Vec<String>>> {

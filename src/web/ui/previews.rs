@@ -27,6 +27,7 @@ use crate::server::caller::{Caller, Visitor};
 use crate::server::state::Routes;
 use crate::ui::assets;
 use gaggle_client::PageOf;
+use gaggle_client::v2::Preferences;
 use gaggle_client::v2::{Omitted, PostRef, PostSelection, PostView, Profile, TimeRange, Timeline, Visibility};
 
 /// How long a page waits for its tags. The web UI must load while the cluster is unavailable.
@@ -184,18 +185,21 @@ async fn tags(caller: &Caller, name: String, shown: Option<Shown>) -> ApiResult<
         return Ok(html! {
             (site)
             (open_graph("profile", text(&account, "url"), &account, &summary(&profile.about), None))
+            (feed_link(&profile, &account))
             @for url in field_links(&profile) { link rel="me" href=(url); }
         });
     };
     if shown.is_remote() {
         return Ok(elsewhere(text(&shown.status, "url")));
     }
+    let (author, account) = profile(caller, text(&shown.status["account"], "acct").to_owned()).await?;
     let url = text(&shown.status, "url");
     let picture = shown.media().iter().find(|one| one["preview_url"].is_string());
     let query = form_urlencoded::Serializer::new(String::new()).append_pair("url", url).finish();
     Ok(html! {
         (site)
         (open_graph("article", url, &shown.status["account"], &shown.summary(), picture))
+        (feed_link(&author, &account))
         meta property="article:published_time" content=(text(&shown.status, "created_at"));
         link rel="alternate" type="application/json+oembed" href={ (&*caller.base) "/api/oembed?" (query) };
     })
@@ -223,7 +227,18 @@ fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture
             @if !content.is_empty() { meta property={ "og:" (name) } content=(content); }
         }
         meta name="twitter:card" content=(if picture.is_some() { "summary_large_image" } else { "summary" });
-        link rel="alternate" type="application/rss+xml" title=(title) href={ (text(account, "url")) ".rss" };
+    }
+}
+
+fn has_feed(profile: &Profile) -> bool {
+    Preferences::of(profile).feed != Some(false)
+}
+
+fn feed_link(profile: &Profile, account: &Value) -> Markup {
+    html! {
+        @if has_feed(profile) {
+            link rel="alternate" type="application/rss+xml" title=(title(account)) href={ (text(account, "url")) ".rss" };
+        }
     }
 }
 
@@ -231,7 +246,7 @@ fn open_graph(kind: &str, url: &str, account: &Value, description: &str, picture
 async fn feed(visitor: &Visitor, name: &str) -> ApiResult {
     let caller = Caller::anonymous(visitor)?;
     let (profile, account) = profile(&caller, name.to_owned()).await?;
-    if profile.remote.is_some() {
+    if profile.remote.is_some() || !has_feed(&profile) {
         return Err(ApiError::not_found());
     }
     let selection = PostSelection::within(Visibility::Public).without([Omitted::Replies]);

@@ -94,6 +94,19 @@ async fn a_browser_acts_only_for_the_account_in_use() {
     browser.call("POST", "/login/switch", &json!({"account": bob})).ok();
     assert_eq!(browser.me().ok()["acct"], "bob");
 
+    // An app's page that was shown for another account grants nothing.
+    let app = json!({"client_name": "app", "redirect_uris": "app://back", "scopes": "read"});
+    let app = text(&browser.call("POST", "/api/v1/apps", &app).ok()["client_id"]);
+    let mut allow = |name: &str| {
+        let form = format!("response_type=code&client_id={app}&redirect_uri=app://back&shown_as={name}");
+        browser.submit("/oauth/authorize", &form);
+        browser.location.contains("code=")
+    };
+    assert_eq!(["cat", "bob"].map(&mut allow), [false, true]);
+
+    // No second session of an account outlasts its logout.
+    browser.call("POST", "/login/switch", &json!({})).ok();
+    browser.call("POST", "/login", &json!({"username": "bob", "password": PASSWORD})).ok();
     browser.call("POST", "/logout", &json!({})).ok();
     assert_eq!((browser.me().status, accounts(&mut browser)), (401, vec!["cat".to_owned()]));
     assert_eq!(browser.call("POST", "/login/switch", &json!({"account": bob})).status, 422);

@@ -129,6 +129,7 @@ async fn a_member_logs_in_although_a_host_is_killed_in_the_middle() {
 }
 
 /// Passes the connections to one address on to another.
+#[expect(clippy::disallowed_methods, reason = "the handle ends the task")]
 async fn forward(from: &str, to: String) -> AbortOnDropHandle<()> {
     let listener = eventually("the address", async || TcpListener::bind(from).await).await;
     AbortOnDropHandle::new(tokio::spawn(async move {

@@ -71,6 +71,7 @@ async fn an_own_rule_wins_and_only_a_good_fetch_lifts_a_block() {
         (200, "", "empty"),
         (200, "#domain,#severity\n", "empty"),
         (200, "<html>Not found</html>", "web page"),
+        (200, "Unauthorized.", "empty"),
         (500, "x.example", "500"),
         (200, oversized.as_str(), "larger than"),
     ] {
@@ -99,7 +100,8 @@ async fn a_block_that_would_cut_follows_waits_for_an_admin() {
     let site = site("").await;
     let mut ann = admin(&site).await;
     let bob = user(&site, "bob");
-    let (friend, stranger) = (Peer::start(site.gateway()).await, Peer::start(site.gateway()).await);
+    let friend = Peer::start(site.gateway()).await;
+    let stranger = Peer::start(site.gateway()).await;
     friend.actor("bo", json!({}));
     stranger.actor("di", json!({}));
     friend.followed_by("bo", &bob);
@@ -107,6 +109,12 @@ async fn a_block_that_would_cut_follows_waits_for_an_admin() {
     let subscription = ann.post(LISTS, json!({"url": published.server.url})).ok();
     assert_eq!(subscription["held"], json!([{"domain": friend.domain, "follows": 1}]));
     wait_for_alarm(&site, Some("would cut follows")).await;
+
+    // A milder rule of the admin's own hides the hold only while it lasts.
+    let own = text(&ann.post(BLOCKS, json!({"domain": friend.domain, "severity": "silence"})).ok()["id"]);
+    assert_eq!(ann.post(&format!("{LISTS}/refresh"), json!({})).ok()[0]["held"], json!([]));
+    ann.send("DELETE", &format!("{BLOCKS}/{own}"), &Value::Null).ok();
+    assert_eq!(ann.get(LISTS).ok()[0]["held"], subscription["held"]);
 
     friend.create("bo", "still here", json!({}));
     let create = json!({"type": "Create", "object": stranger.note("di", "spam", json!({}))});

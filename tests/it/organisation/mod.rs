@@ -1,7 +1,7 @@
 //! Single sign-on, limits on replies, translation and subscribed blocklists.
 
 mod blocklists;
-mod provider;
+pub(crate) mod provider;
 mod replies;
 mod sso;
 mod translation;
@@ -25,6 +25,7 @@ struct Server {
 }
 
 impl Server {
+    #[expect(clippy::disallowed_methods, reason = "the handle ends the task")]
     async fn start(routes: Router) -> Self {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());

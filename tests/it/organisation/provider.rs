@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::Server;
 use gaggle_testkit::http::peer::with;
 
-pub(super) const SECRET: &str = "the-secret-of-the-client";
+pub(crate) const SECRET: &str = "the-secret-of-the-client";
 /// Every refresh token begins so.
 pub(super) const REFRESH: &str = "refresh-token-";
 
@@ -52,13 +52,14 @@ pub(super) struct Directory {
     issued: usize,
 }
 
-pub(super) struct Provider {
+pub(crate) struct Provider {
     server: Server,
     shared: Shared,
 }
 
 fn new_key() -> EcdsaKeyPair {
-    let (algorithm, random) = (&ECDSA_P256_SHA256_FIXED_SIGNING, SystemRandom::new());
+    let algorithm = &ECDSA_P256_SHA256_FIXED_SIGNING;
+    let random = SystemRandom::new();
     let document = EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap();
     EcdsaKeyPair::from_pkcs8(algorithm, document.as_ref(), &random).unwrap()
 }
@@ -68,7 +69,7 @@ fn fields(text: &str) -> Fields {
 }
 
 impl Provider {
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let shared = Arc::new(Mutex::new(Directory {
             users: BTreeMap::new(),
             overrides: json!({}),
@@ -87,6 +88,10 @@ impl Provider {
         let server = Server::start(Router::new().fallback(respond).with_state(Arc::clone(&shared))).await;
         shared.lock().unwrap().issuer.clone_from(&server.url);
         Self { server, shared }
+    }
+
+    pub(crate) fn issuer(&self) -> &str {
+        &self.server.url
     }
 
     /// The `[sso]` table of a site. Further keys can follow.

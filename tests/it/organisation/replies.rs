@@ -99,9 +99,11 @@ async fn the_replies_of_a_blocked_account_leave_the_blockers_threads() {
     let [ann, bob, cat, dan] = users(&site.gateway(), ["ann", "bob", "cat", "dan"]);
     let root = ann.post("root");
     reply(&bob, &root);
-    reply(&cat, &root);
+    let (_, of_cat) = reply(&cat, &root);
+    post(&bob, &json!({"status": "@cat aside", "visibility": "direct", "in_reply_to_id": of_cat["id"]}));
     act(&ann, &account(&bob, "block"));
     assert_eq!(thread(&dan, &root), ["by cat"]);
+    assert_eq!([&bob, &cat].map(|party| thread(party, &of_cat)), [["@cat aside"]; 2]);
     act(&ann, &account(&bob, "unblock"));
     assert_eq!(thread(&dan, &root), ["by bob", "by cat"]);
 }

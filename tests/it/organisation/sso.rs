@@ -8,6 +8,7 @@ use super::provider::{Provider, REFRESH, SECRET, Signature};
 use super::visitor::Visitor;
 use super::wait_for_alarm;
 use crate::access::start;
+use gaggle_testkit::http::actions::each;
 use gaggle_testkit::http::browser::{Browser, PASSWORD, Reply};
 use gaggle_testkit::http::posts::eventually;
 use gaggle_testkit::processes::app::text;
@@ -23,7 +24,7 @@ impl Visitor {
         provider.approve(&self.location, user)
     }
 
-    fn log_in(&mut self, provider: &Provider, user: &str) -> Reply {
+    pub(crate) fn log_in(&mut self, provider: &Provider, user: &str) -> Reply {
         let back = self.leave_for(provider, "/auth/sso", user);
         self.get(&back)
     }
@@ -136,6 +137,10 @@ async fn only_its_owner_links_an_account() {
     let mut elsewhere = Visitor::at(&site.gateway());
     elsewhere.log_in(&provider, "a.smith").is(303, "");
     assert_eq!(elsewhere.me().ok()["acct"], "ann");
+
+    // A further login logs nobody out.
+    elsewhere.log_in(&provider, "ann").is(303, "");
+    assert_eq!(each(&elsewhere.get("/login/accounts").ok(), "/acct"), ["ann2", "ann"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -12,7 +12,7 @@ use crate::failure::{Failure, Kind};
 use crate::profile::{Profile, ProfileFile};
 use crate::runner::{CliCommand, interruptible, on_one_thread};
 use crate::session::{Account, Credentials, Session};
-use gaggle_base::error::ErrorCode;
+use gaggle_base::error::{ErrorCode, Reason};
 use gaggle_base::id::{InvalidName, UserId, UserName};
 use gaggle_client::v2::Operation;
 use gaggle_client::{Identity, read_code, stretch_password};
@@ -204,7 +204,9 @@ async fn log_in(
     };
     let mut tried = device.first();
     for op in device.iter().skip(1) {
-        let is_wrong = logged_in.as_ref().is_err_and(|failure| failure.kind == Kind::Refused(ErrorCode::WrongCode));
+        let is_wrong = logged_in.as_ref().is_err_and(|failure| {
+            failure.kind == Kind::Refused(ErrorCode::WrongCode) && failure.reason != Some(Reason::SingleSignOnOnly)
+        });
         if is_wrong && !lacks_second_factor(&logged_in) {
             (logged_in, tried) = (session.login_as_device(&name.shown, op.clone()).await, Some(op));
         }

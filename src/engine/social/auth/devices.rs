@@ -7,7 +7,8 @@
 #[cfg(test)]
 mod tests;
 
-use super::invites::{self, last_lockout};
+use super::invites;
+use super::lockouts::last_lockout;
 use super::{sso, totp};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;

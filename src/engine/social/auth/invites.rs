@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::iter::successors;
 use std::time::Duration;
 
+use super::lockouts::last_lockout;
 use super::{issuers, sso};
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::requests::RequestRow;
@@ -37,12 +38,6 @@ const LISTED_MAX: usize = 200;
 
 fn invite(rows: &dyn Rows, hash: UserId) -> Option<(Timestamp, RecordRow)> {
     records::last(rows, operator_id(), Collection::Invite, &RecordKey::Id(hash))
-}
-
-/// When operators last revoked all credentials of an account, or zero if they never did. A lockout is stored as an
-/// invite under the account's id, which cannot collide with the hash of a real invite.
-pub(crate) fn last_lockout(rows: &dyn Rows, user: UserId) -> Hlc {
-    invite(rows, user).map_or(Hlc::ZERO, |(at, _)| at.hlc)
 }
 
 /// When a lockout has revoked a credential that was written at this timestamp.

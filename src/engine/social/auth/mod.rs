@@ -7,6 +7,7 @@ pub(crate) mod browsers;
 pub(crate) mod devices;
 pub(crate) mod invites;
 pub(crate) mod issuers;
+mod lockouts;
 pub(crate) mod recovery;
 pub(crate) mod sso;
 pub(crate) mod totp;

@@ -48,7 +48,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
     declare(Collection::RemoteTally, OwnPost, typed::<RemoteTally>(), Owner(ANY), Local, WithOwner)
         .verb("count", "counted")
         .flags(&[KeepsHistory, NoText])
-        .admission(only_remote),
+        .admission(admit_tally),
     declare(Collection::FollowActivity, Account, typed::<String>(), Owner(ANY), Local, WithOwner)
         .verb("follow", "followed")
         .admission(only_remote)
@@ -100,6 +100,11 @@ fn only_once(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
 
 fn only_remote(cx: Context<'_>, _: &Record) -> Result<(), Refusal> {
     if cx.is_remote() { Ok(()) } else { Err(bad_request("only other servers write these records")) }
+}
+
+/// A takeover keeps the result of an ended local poll so, because some of its votes may be gone.
+fn admit_tally(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
+    if cx.is_import() { Ok(()) } else { only_remote(cx, record) }
 }
 
 /// The marker of an activity is a tombstone, and each one is stored.

@@ -111,9 +111,11 @@ pub(super) fn notification(viewer: &Viewer<'_>, record: &Record, at: Timestamp) 
             notice.about = stored::case_of(view, key).map(|case| case.0.to_string()).unwrap_or_default();
             names::shown_or_id(view.rows, user)
         }
-        Subject::Warning { .. } | Subject::Severed { .. } | Subject::Unpublished | Subject::Unsent { .. } => {
-            names::shown_or_id(view.rows, user)
-        }
+        Subject::Warning { .. }
+        | Subject::Severed { .. }
+        | Subject::Unpublished
+        | Subject::Unsent { .. }
+        | Subject::Narrowed { .. } => names::shown_or_id(view.rows, user),
     };
     Some(Notification { notice: Some(Box::new(notice)), ..Notification::from_parts(NotificationKind::Site, by, at) })
 }

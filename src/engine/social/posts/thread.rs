@@ -115,9 +115,11 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
             }
             // The viewer has opened this author's post, or is in the audience of a restricted reply.
             let is_sought = reply.user == post.author || !reply.subject.is_empty();
+            // A restricted reply is no part of what others read, and a block must not cut it from its own conversation.
+            let is_open = reply.subject.is_empty() && reply.user != viewer.user;
             let is_hidden = interests.hides(reply.user)
                 || hidden.has_account(reply.user)
-                || blockers.ban(&id, reply.user)
+                || (is_open && blockers.ban(&id, reply.user))
                 || (!is_sought && interests.is_limited(reply.user));
             let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
             parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));

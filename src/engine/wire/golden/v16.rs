@@ -46,8 +46,13 @@ fn attached_accounts_and_quiet_streams_have_their_golden_bytes() {
     *page.accounts_mut().unwrap() =
         Some(Box::new(Accounts { reader: user(), profiles: vec![("ann".into(), vec![1].into())] }));
     let post = NewPost::new("hi".parse().unwrap());
-    let draft =
-        Draft { post, parent: None, quote: None, media: Vec::new(), defaults: Some(Defaults { sensitive: true }) };
+    let draft = Draft {
+        post,
+        parent: None,
+        quote: None,
+        media: Vec::new(),
+        defaults: Some(Defaults { sensitive: true, audience: None }),
+    };
     let samples = vec![
         sample("ActTerms", Value::of(&ActTerms { with_accounts: Some(true), ..ActTerms::default() })),
         sample("QueryResponse", Value::of(&page)),

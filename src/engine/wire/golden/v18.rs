@@ -1,7 +1,7 @@
 //! Golden bytes of version 18.
 
 use super::tagged::post_id;
-use super::{check, host, process, sample};
+use super::{Sample, check, host, process, sample};
 use crate::replica::cutoff;
 use crate::replica::payload::Payload as _;
 use gaggle_base::error::{Reason, Refusal};
@@ -27,10 +27,18 @@ use gaggle_protocol::model::users::access::Totp;
 use gaggle_protocol::model::users::account::Relationship;
 use gaggle_protocol::model::users::admin::{Category, Classification};
 use gaggle_protocol::model::users::bulk::{BulkOutcome, Skip};
+use gaggle_protocol::model::users::preferences::Defaults;
 use gaggle_protocol::model::users::preferences::WebVisibility;
 use gaggle_protocol::model::users::site_notice::Subject;
 use gaggle_protocol::model::users::sso::{Member, Standing};
 use gaggle_protocol::wire::event_states::{OutsideService, State};
+
+/// Their bytes are with the records of an organisation.
+const LATER_REASONS: [Reason; 3] = [Reason::AccessPaused, Reason::RepliesLimited, Reason::SingleSignOnOnly];
+
+fn error(reason: Reason) -> Sample {
+    sample(&format!("Reason.{}", reason.name()), Refusal::from(reason))
+}
 
 #[test]
 fn audiences_have_their_golden_bytes() {
@@ -93,8 +101,8 @@ fn ended_records_and_late_updates_have_their_golden_bytes() {
 
 #[test]
 fn the_kinds_of_errors_alarms_and_events_have_their_golden_bytes() {
-    let error = |reason: &Reason| sample(&format!("Reason.{}", reason.name()), Refusal::from(*reason));
-    let mut samples = Vec::from_iter(Reason::ALL.iter().map(error));
+    let mut samples =
+        Vec::from_iter(Reason::ALL.iter().copied().filter(|reason| !LATER_REASONS.contains(reason)).map(error));
 
     let alarms = [
         AlarmKind::HostDown(host()),
@@ -126,7 +134,8 @@ fn the_kinds_of_errors_alarms_and_events_have_their_golden_bytes() {
 fn outcomes_have_their_golden_bytes() {
     let user = UserId([9; 16]);
     let rules = Classification { category: Category::Violation, rules: vec![7], wordings: Some(vec!["a".into()]) };
-    let outcome = BulkOutcome { changed: vec!["a".into()], skipped: Skip::ALL.map(|why| ("b".into(), why)).into() };
+    let skipped = Skip::ALL.into_iter().filter(|why| *why != Skip::NoLogin).map(|why| ("b".into(), why)).collect();
+    let outcome = BulkOutcome { changed: vec!["a".into()], skipped };
     let samples = [
         ("Subject.Unpublished", Value::of(&Subject::Unpublished)),
         ("Subject.Unsent", Value::of(&Subject::Unsent { invitee: Some("a@b".into()) })),
@@ -176,6 +185,9 @@ fn the_records_of_an_organisation_have_their_golden_bytes() {
         record(Collection::ListedBlock, RecordKey::Id(id), Value::of(&row)),
         sample("PostDetails", Value::of(&details)),
         sample("SitePictures", Value::of(&pictures)),
+        sample("Subject.Narrowed", Value::of(&Subject::Narrowed { text: "t".into() })),
+        sample("Defaults", Value::of(&Defaults { sensitive: false, audience: Some(true) })),
+        sample("Skip.NoLogin", Value::of(&Skip::NoLogin)),
     ];
-    check("wire-18-organisation.txt", samples);
+    check("wire-18-organisation.txt", samples.into_iter().chain(LATER_REASONS.map(error)).collect());
 }

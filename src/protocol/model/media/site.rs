@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use minicbor::{Decode, Encode};
 
 use super::files::MediaFiles;
-use crate::model::record::Value;
 use gaggle_base::convert::plain;
 use gaggle_base::id::Hashtag;
+use gaggle_base::id::PostText;
 
 /// The most characters in the name of a category of emoji.
 pub const CATEGORY_CHARS_MAX: usize = 40;
@@ -40,11 +40,11 @@ pub fn shortcode(text: &str) -> Result<Hashtag, &'static str> {
         .ok_or("the name of an emoji has 2 to 32 of the characters a-z, 0-9 and _, including a letter")
 }
 
-/// The value that puts an emoji into the category with this name. An empty name takes it out.
-pub fn category(typed: &str) -> Result<Value, String> {
+/// The name of a category as it is stored. An empty one is none.
+pub fn category(typed: &str) -> Result<Option<PostText>, String> {
     let name = Vec::from_iter(plain(typed).split_whitespace().map(str::to_owned)).join(" ");
     if name.chars().count() > CATEGORY_CHARS_MAX {
         return Err(format!("the name of a category has at most {CATEGORY_CHARS_MAX} characters"));
     }
-    if name.is_empty() { Ok(Value::Off) } else { name.parse().map(Value::Text).map_err(|error| format!("{error}")) }
+    Ok(name.parse().ok())
 }

@@ -29,6 +29,12 @@ pub struct Preferences {
     /// `Some(true)` if the posts of apps that name no format are Markdown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub markdown: Option<bool>,
+    /// `Some(true)` if a new post that names no such choice is for members only, unless it is a reply or a direct message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub members_only: Option<bool>,
+    /// `Some(false)` if the account has no RSS feed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub feed: Option<bool>,
     /// The name-value fields shown on the profile.
     pub fields: Vec<(String, String)>,
 }
@@ -40,6 +46,9 @@ pub struct Defaults {
     /// Whether the app has left open if the post is sensitive.
     #[n(0)]
     pub sensitive: bool,
+    /// Set if it has left open whether a post that is no reply is for members only. Since cluster version 18.
+    #[n(1)]
+    pub audience: Option<bool>,
 }
 
 impl Default for Preferences {
@@ -53,6 +62,8 @@ impl Default for Preferences {
             quote_policy: None,
             first_quote_policy: None,
             markdown: None,
+            members_only: None,
+            feed: None,
             fields: Vec::new(),
         }
     }
@@ -127,6 +138,10 @@ impl Preferences {
         options.language = options.language.take().or(usual.language);
         post.presentation = (*options != Presentation::default()).then_some(options);
         post.is_markdown = post.is_markdown.or(self.markdown).filter(|is_markdown| *is_markdown);
+        if defaults.audience.is_some() && self.members_only == Some(true) && post.visibility != Some(Visibility::Direct)
+        {
+            post.members_only = Some(true);
+        }
     }
 
     /// The default presentation of the user's posts, apart from their visibility.

@@ -99,6 +99,13 @@ pub enum Subject {
         #[n(0)]
         invitee: Option<String>,
     },
+    /// A takeover has narrowed or omitted data of the addressee.
+    #[n(8)]
+    Narrowed {
+        /// One line in English for each kind of change.
+        #[n(0)]
+        text: String,
+    },
 }
 
 impl Subject {
@@ -113,6 +120,7 @@ impl Subject {
             Self::Appeal { .. } => "admin.appeal",
             Self::Unpublished => "scheduled_status.failed",
             Self::Unsent { .. } => "email.failed",
+            Self::Narrowed { .. } => "takeover.narrowed",
         }
     }
 }
@@ -162,6 +170,7 @@ impl NoticeView {
             Subject::Unpublished => {
                 ("A scheduled post was not published", "It waits among your scheduled posts".to_owned())
             }
+            Subject::Narrowed { text } => ("Some of your data changed when this site moved", text.clone()),
             Subject::Unsent { invitee: Some(to) } => {
                 ("An invite was not sent", format!("The mail server did not take {to}"))
             }

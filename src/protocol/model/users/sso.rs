@@ -2,6 +2,7 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::model::key::key_of;
 use gaggle_base::id::UserId;
 use gaggle_base::time::{Hlc, Wall};
 
@@ -45,6 +46,11 @@ pub enum Standing {
     /// No credential of the account works until the next login through the provider.
     #[n(2)]
     Paused,
+}
+
+/// The hash by which the site knows a user of a provider.
+pub fn identity(issuer: &str, subject: &str) -> UserId {
+    key_of(format!("{issuer}\0{subject}"))
 }
 
 impl Member {

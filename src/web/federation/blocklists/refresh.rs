@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Blocklists;
+use super::subscriptions::Blocklists;
 use crate::hosting::readiness::leader;
 use crate::server::state::Gateway;
 use crate::worker::{Step, Worker};

@@ -2,17 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use super::Changes;
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::Event;
-use gaggle_client::v2::blocklist::{Blocklist, ListedBlock, is_decided};
+use gaggle_client::v2::blocklist::{Blocklist, ListedBlock};
 use gaggle_client::v2::federation_model::{DomainRule, Severity};
 use gaggle_client::v2::{Client, Collection, Operation, RecordKey, Value, reads};
 use gaggle_federation::domain_list::{self, DomainBlock};
 
 /// The most characters of a row's comment that are kept.
 const COMMENT_CHARS_MAX: usize = 200;
+
+/// What a fetch has changed.
+#[derive(Debug, Default, serde::Serialize)]
+pub struct Changes {
+    pub added: usize,
+    pub changed: usize,
+    pub removed: usize,
+}
 
 /// The stored rows of a list by domain, also those of a subscription that was interrupted.
 async fn stored(operator: &Client, list: UserId) -> Result<BTreeMap<String, ListedBlock>, ClientError> {
@@ -52,8 +59,12 @@ pub(super) async fn replace(
 ) -> Result<Changes, ClientError> {
     let rules = operator.domain_rules(None).await?;
     let mut before = stored(operator, list.key()).await?;
-    let is_new_suspension =
-        |rule: &DomainRule| rule.severity == Severity::Suspend && !is_decided(&rules.in_effect, &rule.domain);
+    // An admin's milder rule may be removed at any time, so it spares no row its hold.
+    let is_suspended = |domain: &str| {
+        let applied = DomainRule::covering(domain).find_map(|name| rules.in_effect.get(name));
+        applied.is_some_and(|applied| applied.rule.severity == Severity::Suspend)
+    };
+    let is_new_suspension = |rule: &DomainRule| rule.severity == Severity::Suspend && !is_suspended(&rule.domain);
     let listed = Vec::from_iter(blocks.into_values().map(|block| rule_of(&block)));
     let follows = follows_by_domain(operator, listed.iter().filter(|rule| is_new_suspension(rule))).await?;
 

@@ -1,5 +1,7 @@
 //! What the paths and the parameters of a former server mean now. These functions are pure, and the caller reads the aliases.
 
+use percent_encoding::percent_decode_str;
+
 use crate::ids;
 use crate::server::former::Finished;
 use gaggle_base::id::UserId;
@@ -10,6 +12,9 @@ use gaggle_client::v2::former::{self, Alias};
 
 /// The first segments of the paths under which files were served.
 const FILE_FOLDERS: [&str; 3] = ["system", "fileserver", "media"];
+/// Mastodon's folders of files. `PAPERCLIP_ROOT_URL` can put them below any path.
+const MASTODON_FOLDERS: [&str; 4] =
+    ["/media_attachments/", "/accounts/avatars/", "/accounts/headers/", "/custom_emojis/images/"];
 /// Gaggle's ids of posts, lists and filters are at least this.
 const OWN_IDS: u64 = 1 << 60;
 /// Its ids of accounts are below this, as are the numbers of rows. Mastodon's ids that hold a date are above it.
@@ -44,11 +49,24 @@ pub(super) fn target(site: &Finished, path: &str) -> Option<Target> {
         return of_actor(user, rest).or(Some(Target::Alias(Alias::Path.key(path))));
     }
 
+    if let Some(start) = MASTODON_FOLDERS.iter().find_map(|folder| path.find(folder)) {
+        let file = percent_decode_str(&path[start..]).decode_utf8_lossy();
+        return Some(Target::Alias(Alias::Path.key(&format!("/system{file}"))));
+    }
+
     let segments = Vec::from_iter(path.split('/').skip(1));
+    let page = |page: String| Some(Target::Page { document: path.to_owned(), page });
     match segments[..] {
+        // The web UI needs no name to find a post.
+        ["web", "statuses", id] | ["statuses", id] if is_former_id(id) => page(format!("/@-/{id}")),
+        ["web", "accounts", id, ..] | ["accounts", id, ..] => {
+            page(format!("/@{}", crate::former::account(crate::former::user_with_id(id)?)?.name))
+        }
+        ["web", "timelines", "tag", name] => page(format!("/tags/{name}")),
+        ["web", name, ..] if name.starts_with('@') => page(path.strip_prefix("/web")?.to_owned()),
+        ["web", ..] => page("/".to_owned()),
         ["invite", code] if code.bytes().all(|byte| byte.is_ascii_alphanumeric()) => {
-            let page = format!("/signup?invite={code}");
-            Some(Target::Page { document: path.to_owned(), page })
+            page(format!("/signup?invite={code}"))
         }
         // Gaggle's own files are three segments below `media`.
         [first, ..] if FILE_FOLDERS.contains(&first) && (first != "media" || segments.len() == 2) => {

@@ -19,7 +19,5 @@ export const policyFor = (groups) => (groups ? { can_reply: { automatic_approval
 /** @type {(policy: Policy | null | undefined, visibility: string) => string | undefined} The reverse of `policyFor`. */
 export function groupsOf(policy, visibility) {
   if (!policy || visibility === "direct") return undefined;
-  const groups = policy.can_reply.automatic_approval.filter((name) => /^(public|follow)/.test(name)).join(" ");
-  // These are all its readers.
-  return visibility === "private" && groups.includes("followers") ? "public" : groups || "mentioned";
+  return policy.can_reply.automatic_approval.filter((name) => /^(public|follow)/.test(name)).join(" ") || "mentioned";
 }

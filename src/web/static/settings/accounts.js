@@ -10,12 +10,15 @@ import { Avatar, richNameOf } from "../people.js";
 
 /** @typedef {import("../lib/entities.js").Account} Account */
 
-/** @param {string} [id] Without one, the browser keeps its accounts and shows the login page. */
-async function switchTo(id) {
+/**
+ * @param {string} [id] Without one, the browser keeps its accounts and shows the login page.
+ * @param {AbortSignal} [until]
+ */
+async function switchTo(id, until) {
   // What was written is posted first.
   await deliver();
-  if (me.value) localStorage.setItem(OTHERS, "true");
-  await post("/login/switch", { account: id }, { "X-Account": "" });
+  localStorage.setItem(OTHERS, "true");
+  await post("/login/switch", { account: id }, { "X-Account": "" }, until);
   startAgain("/");
 }
 
@@ -33,7 +36,7 @@ function useOthers() {
 
 /** @param {{ id?: string, children: unknown }} props A button that switches to an account. */
 function Switch({ id, children }) {
-  const { onSubmit, isBusy, error } = useForm(() => switchTo(id));
+  const { onSubmit, isBusy, error } = useForm((/** @type {HTMLFormElement} */ _, /** @type {AbortSignal} */ until) => switchTo(id, until));
   return html`<form onSubmit=${onSubmit}>
     <button class="quiet-button account-choice" data-action=${id ? "use-account" : "add-account"} disabled=${isBusy}>${children}</button>
     ${error && html`<p role="alert">${error}</p>`}

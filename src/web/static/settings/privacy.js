@@ -53,6 +53,8 @@ export function PrivacySettings() {
   const onFormat = ({ target }) => setChanges({ ...changes, source: { ...changes.source, status_content_type: target.value } });
   /** @param {{ target: HTMLSelectElement }} event */
   const onVisitors = ({ target }) => setChanges({ ...changes, web_visibility: target.value });
+  /** @param {{ target: HTMLInputElement }} event */
+  const onMembers = ({ target }) => setChanges({ ...changes, source: { ...changes.source, members_only: target.checked } });
   const forVisitors = changes.web_visibility ?? account.source?.web_visibility ?? "unlisted";
   /** @param {{ target: HTMLInputElement }} event */
   const onToggle = ({ target }) => setChanges({ ...changes, [target.name]: target.checked });
@@ -64,6 +66,10 @@ export function PrivacySettings() {
         <select name="privacy" value=${changes.source?.privacy ?? defaultVisibility()} onChange=${onVisibility}>
           ${visibilityOptions(["public", "unlisted", "private"])}
         </select>
+      </label>
+      <label class="check">
+        <input type="checkbox" name="members_only" checked=${changes.source?.members_only ?? account.source?.members_only} onChange=${onMembers} />
+        ${t("Start new posts as members only")}
       </label>
       <${ReplySelect}
         label=${t("Who can reply to your new posts")}
@@ -111,6 +117,10 @@ export function PrivacySettings() {
       <label class="check">
         <input type="checkbox" name="indexable" checked=${changes.indexable ?? account.indexable} onChange=${onToggle} />
         ${t("Include public posts in search results")}
+      </label>
+      <label class="check">
+        <input type="checkbox" name="enable_rss" checked=${changes.enable_rss ?? account.source?.enable_rss ?? true} onChange=${onToggle} />
+        ${t("Offer public posts as an RSS feed")}
       </label>
       <label class="check">
         <input type="checkbox" name="hide_collections" checked=${changes.hide_collections ?? account.hide_collections} onChange=${onToggle} />

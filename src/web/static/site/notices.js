@@ -34,6 +34,7 @@ const ROWS = {
     invitee
       ? { sign: "mail", title: t("Your invite to {address} was not sent", { address: invitee }), text: t("The mail server did not take it. Check the address."), to: "/admin/invites" }
       : { sign: "mail", title: t("The link to confirm your address was not sent"), text: t("The mail server did not take it. Check the address."), to: "/settings?email" },
+  "takeover.narrowed": ({ changes }) => ({ sign: "info", title: t("Some of your data changed when this site moved"), text: changes, to: "/settings" }),
   "admin.report": ({ account, report }) => ({
     sign: "flag",
     title: t("@{name} reported @{target}", { name: account.acct, target: report.target_account.acct }),
@@ -61,7 +62,7 @@ export function SiteNotice({ group, more }) {
     ${icon(sign)}
     <p id="notification-${id}">
       <b><a href=${to}>${title}</a></b> <span class="when"><${Ago} at=${at} /></span>
-      ${text && html`<span class="request-state" dir="auto">${text}</span>`}
+      ${text && html`<span class="request-state lines-kept" dir="auto">${text}</span>`}
     </p>
     <${Menu} label=${t("Notification options")} items=${more} />
   </article>`;

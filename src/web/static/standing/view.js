@@ -8,6 +8,7 @@ import { closeDialog, openDialog, useForm } from "../dialog.js";
 import { gateway } from "../lib/gateways.js";
 import { t } from "../lib/i18n.js";
 import { findMe, logOut } from "../me.js";
+import Accounts from "../settings/accounts.js";
 import { focusTitle, site } from "../site/site.js";
 import { ConfirmLink } from "../sso/confirm.js";
 import { Top } from "../top.js";
@@ -72,6 +73,7 @@ function DeleteForm({ of }) {
 export function SuspensionPage({ of }) {
   const ask = () => openDialog(t("Delete @{name} and all its posts? This cannot be undone.", { name: of.acct }), () => html`<${DeleteForm} of=${of} />`);
   return html`<${Top} title="@${of.acct}">
+      <button class="quiet-button" onClick=${() => openDialog(t("Switch account"), () => html`<${Accounts} />`)}>${t("Switch account")}</button>
       <button class="quiet-button" data-action="log-out" onClick=${() => logOut(of.account_id)}>${t("Log out")}</button>
     <//>
     <section class="login" data-about="suspended">

@@ -5,7 +5,8 @@
 
 use std::net::IpAddr;
 
-use crate::social::auth::invites::{credential, last_lockout};
+use crate::social::auth::invites::credential;
+use crate::social::auth::lockouts::last_lockout;
 use crate::social::auth::recovery;
 use crate::social::counts::Counter;
 use crate::social::dates;

@@ -2,7 +2,7 @@
 //!
 //! Gateways talk to the provider, and store what it says. The rules here apply that to every client.
 
-use super::invites::last_lockout;
+use super::lockouts::last_lockout;
 use crate::replica::rows::Rows;
 use crate::social::context::Source;
 use crate::social::declaration::prelude::*;

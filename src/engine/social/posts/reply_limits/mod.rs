@@ -3,8 +3,8 @@
 //! A post's limit is a record that precedes the post in its transaction, so no host has the post without it.
 
 use crate::social::declaration::prelude::*;
-use crate::social::posts::publish;
-use crate::social::viewer::consent;
+use crate::social::tables::posts;
+use crate::social::viewer::{consent, unknown_post};
 use gaggle_base::capability;
 use gaggle_base::error::Reason;
 use gaggle_protocol::model::consent::Interaction;
@@ -25,7 +25,7 @@ pub(crate) const COLLECTIONS: &[Declaration] = &[
 /// An export has a limit before its post.
 fn check_policy(cx: Context<'_>, record: &Record) -> Result<(), Refusal> {
     let RecordKey::Post(post) = &record.key else { return Ok(()) };
-    if cx.is_import() { Ok(()) } else { publish::check_exists(cx.rows, post) }
+    if cx.is_import() || posts::find(cx.rows, post).is_some() { Ok(()) } else { Err(unknown_post(post)) }
 }
 
 /// Rejects a reply that its parent's author does not allow, and a limit that older hosts would not enforce.

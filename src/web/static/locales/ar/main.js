@@ -302,4 +302,5 @@ export default {
   "Embed": "تضمين",
   "The author has limited who can reply.": "قيّد الكاتب الردود.",
   "Translate": "ترجمة",
+  "Some of your data changed when this site moved": "تغيّر بعض بياناتك عند نقل هذا الموقع",
 };

@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "ترجمة {provider}. اللغة الأصلية: {language}.",
   "Descriptions of the media": "أوصاف الوسائط",
   "Detect the language": "اكتشاف اللغة",
+  "Start new posts as members only": "ابدأ المنشورات الجديدة للأعضاء فقط",
+  "Offer public posts as an RSS feed": "إتاحة المنشورات العامة عبر RSS",
+  "{by} left a note about {name}": "ترك {by} ملاحظة عن {name}",
+  "{by} left a note about a server": "ترك {by} ملاحظة عن خادم",
 };

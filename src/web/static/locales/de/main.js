@@ -302,4 +302,5 @@ export default {
   "Embed": "Einbetten",
   "The author has limited who can reply.": "Antworten sind eingeschränkt.",
   "Translate": "Übersetzen",
+  "Some of your data changed when this site moved": "Beim Umzug dieser Seite haben sich einige deiner Daten geändert",
 };

@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "Übersetzt von {provider}. Originalsprache: {language}.",
   "Descriptions of the media": "Beschreibungen der Medien",
   "Detect the language": "Sprache erkennen",
+  "Start new posts as members only": "Neue Beiträge zunächst nur für Mitglieder",
+  "Offer public posts as an RSS feed": "Öffentliche Beiträge als RSS-Feed anbieten",
+  "{by} left a note about {name}": "{by} hat eine Notiz zu {name} hinterlassen",
+  "{by} left a note about a server": "{by} hat eine Notiz zu einem Server hinterlassen",
 };

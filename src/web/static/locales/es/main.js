@@ -302,4 +302,5 @@ export default {
   "Embed": "Insertar",
   "The author has limited who can reply.": "El autor limitó las respuestas.",
   "Translate": "Traducir",
+  "Some of your data changed when this site moved": "Algunos de tus datos cambiaron al trasladar este sitio",
 };

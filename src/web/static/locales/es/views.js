@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "Traducido por {provider}. Idioma original: {language}.",
   "Descriptions of the media": "Descripciones de los archivos",
   "Detect the language": "Detectar el idioma",
+  "Start new posts as members only": "Empezar las publicaciones nuevas como solo para miembros",
+  "Offer public posts as an RSS feed": "Ofrecer las publicaciones públicas por RSS",
+  "{by} left a note about {name}": "{by} dejó una nota sobre {name}",
+  "{by} left a note about a server": "{by} dejó una nota sobre un servidor",
 };

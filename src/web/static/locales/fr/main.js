@@ -302,4 +302,5 @@ export default {
   "Embed": "Intégrer",
   "The author has limited who can reply.": "L’auteur a limité les réponses.",
   "Translate": "Traduire",
+  "Some of your data changed when this site moved": "Certaines de vos données ont changé lors du déménagement de ce site",
 };

@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "Traduit par {provider}. Langue d’origine : {language}.",
   "Descriptions of the media": "Descriptions des médias",
   "Detect the language": "Détecter la langue",
+  "Start new posts as members only": "Réserver par défaut les nouveaux messages aux membres",
+  "Offer public posts as an RSS feed": "Proposer les messages publics en flux RSS",
+  "{by} left a note about {name}": "{by} a laissé une note sur {name}",
+  "{by} left a note about a server": "{by} a laissé une note sur un serveur",
 };

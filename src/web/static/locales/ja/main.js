@@ -302,4 +302,5 @@ export default {
   "Embed": "埋め込み",
   "The author has limited who can reply.": "返信は制限されています。",
   "Translate": "翻訳",
+  "Some of your data changed when this site moved": "サイトの移行であなたのデータの一部が変わりました",
 };

@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "{provider} による翻訳。原文の言語: {language}。",
   "Descriptions of the media": "メディアの説明",
   "Detect the language": "言語を検出",
+  "Start new posts as members only": "新しい投稿を最初からメンバー限定にする",
+  "Offer public posts as an RSS feed": "公開投稿をRSSフィードで提供する",
+  "{by} left a note about {name}": "{by}が{name}についてメモを残しました",
+  "{by} left a note about a server": "{by}がサーバーについてメモを残しました",
 };

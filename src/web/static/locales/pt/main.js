@@ -302,4 +302,5 @@ export default {
   "Embed": "Incorporar",
   "The author has limited who can reply.": "O autor limitou as respostas.",
   "Translate": "Traduzir",
+  "Some of your data changed when this site moved": "Alguns dos seus dados mudaram na migração deste site",
 };

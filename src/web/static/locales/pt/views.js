@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "Traduzido por {provider}. Idioma original: {language}.",
   "Descriptions of the media": "Descrições das mídias",
   "Detect the language": "Detectar o idioma",
+  "Start new posts as members only": "Começar novas publicações como só para membros",
+  "Offer public posts as an RSS feed": "Oferecer as publicações públicas por RSS",
+  "{by} left a note about {name}": "{by} deixou uma nota sobre {name}",
+  "{by} left a note about a server": "{by} deixou uma nota sobre um servidor",
 };

@@ -302,4 +302,5 @@ export default {
   "Embed": "嵌入",
   "The author has limited who can reply.": "作者限制了回复。",
   "Translate": "翻译",
+  "Some of your data changed when this site moved": "本站迁移时，你的部分数据发生了变化",
 };

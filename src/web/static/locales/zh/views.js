@@ -879,4 +879,8 @@ export default {
   "Translated by {provider}. Original language: {language}.": "由 {provider} 翻译。原文语言：{language}。",
   "Descriptions of the media": "媒体描述",
   "Detect the language": "检测语言",
+  "Start new posts as members only": "新帖子默认仅限成员",
+  "Offer public posts as an RSS feed": "以 RSS 订阅源提供公开帖子",
+  "{by} left a note about {name}": "{by} 留下了关于 {name} 的备注",
+  "{by} left a note about a server": "{by} 留下了关于某个服务器的备注",
 };
