@@ -1,6 +1,6 @@
 """Takes a generated Mastodon over on the reference cluster: a check, a pass ahead, a change of 1 %, and the last pass.
 
-    python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--kill-after SECONDS]
+    python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--even] [--kill-after SECONDS]
 
 It needs PostgreSQL and openssl. All data is in a temporary folder, which takes about 15 GB for 10,000 members.
 """
@@ -27,13 +27,15 @@ HERE = Path(__file__).parent
 NOBODY = 65_534
 FEDERATING = "[federation]\nenabled = true\n"
 FILE_BYTES = 4_000
-BOOLEANS = {"approved", "disabled", "locked", "memorial", "published", "silent", "superapp"}
-NUMBERS = {"id", "permissions", "type", "visibility"}
+BOOLEANS = {"approved", "disabled", "enabled", "locked", "memorial", "published", "silent", "superapp"}
+BOOLEANS |= {"listable", "usable"}
+NUMBERS = {"id", "permissions", "state", "type", "visibility"}
+OF_FORKS = {"activity_pub_type", "content_type", "keep_local", "local_only"}
 # The processes of each host, and the seconds between their kills. `gaggle up` starts them again.
 HOSTS = [{"W5", "W6", "W7"}, {"W8", "W9", "W10"}, {"M1", "M2", "M3", "M4"}]
 KILL_PAUSE = 30
 CHANGE = """
-CALL change();
+CALL change(:is_even);
 CALL add_posts(posts() + 1, posts() + 2 * members());
 CALL add_likes(160 * members() + 1, 160 * members() + members() * 4 / 5);
 CALL add_follows(40 * members() + 1, 40 * members() + members() / 5);
@@ -65,7 +67,8 @@ def schema() -> str:
     """Creates the tables that the reader knows."""
     paragraphs = (HERE.parent / "src/takeover/mastodon/columns.txt").read_text().split("\n\n")
     tables = [paragraph.split(":") for paragraph in paragraphs if not paragraph.startswith(("#", "derived"))]
-    return "".join(f"CREATE TABLE {name} ({', '.join(map(column, names.split()))});\n" for name, names in tables)
+    columns = {table: [column(name) for name in names.split() if name not in OF_FORKS] for table, names in tables}
+    return "".join(f"CREATE TABLE {table} ({', '.join(own)});\n" for table, own in columns.items())
 
 
 def psql(address: str, sql: str, *options: str) -> str:
@@ -157,7 +160,7 @@ def check_posts(cluster: Cluster, address: str) -> None:
     print(f"  {len(posts)} posts are as in the source, {sum(text is None for _, _, text in posts)} of them deleted")
 
 
-def measure(binary: Path, folder: Path, members: int, kill_after: float | None) -> None:
+def measure(binary: Path, folder: Path, members: int, is_even: bool, kill_after: float | None) -> None:
     with start_postgres(folder / "postgres") as address:
         generate(address, members)
         add_files(address, folder / "media")
@@ -177,7 +180,7 @@ def measure(binary: Path, folder: Path, members: int, kill_after: float | None) 
             journal = megabytes(folder / "takeover-journal.sqlite")
             print(f"  a host has {megabytes(folder / 'data/lenss4')}, and the journal {journal}", flush=True)
 
-            psql(address, CHANGE)
+            psql(address, CHANGE, f"-vis_even={is_even}")
             add_files(address, folder / "media")
             last, seconds, costs = take_over(cluster, address, "--finish")
             print(f"  last pass: {costs}; {last['changes']}, 1/{first_seconds / seconds:.1f} of the first")
@@ -189,11 +192,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=Path)
     parser.add_argument("--members", type=int, nargs="+", default=[1_000, 10_000])
+    parser.add_argument("--even", action="store_true", help="spread the changes evenly, not mostly among recent rows")
     parser.add_argument("--kill-after", type=float, metavar="SECONDS", help="kill each host once during the first pass")
     options = parser.parse_args()
     for members in options.members:
         with tempfile.TemporaryDirectory(prefix="gaggle-takeover-") as folder:
-            measure(options.binary.resolve(), Path(folder), members, options.kill_after)
+            measure(options.binary.resolve(), Path(folder), members, options.even, options.kill_after)
 
 
 if __name__ == "__main__":

@@ -63,15 +63,21 @@ CREATE PROCEDURE add_follows(first bigint, last bigint) BEGIN ATOMIC
     WHERE follower <> followed ON CONFLICT DO NOTHING;
 END;
 
+-- How much likelier than average a row of this date changes. Unless that is even, nine of ten changes are in the newest 2 %.
+CREATE FUNCTION weight(at timestamp, is_even boolean) RETURNS float IMMUTABLE
+    RETURN CASE WHEN is_even THEN 1 WHEN at > date_of(posts() * 49 / 50) THEN 45 ELSE 0.1 END;
+
 -- Changes 1 % of the posts, likes, follows and profiles.
-CREATE PROCEDURE change() BEGIN ATOMIC
-    DELETE FROM favourites WHERE chance(id, 10) < 0.002 OR chance(status_id, 11) < 0.003;
-    DELETE FROM follows WHERE chance(id, 10) < 0.005;
-    DELETE FROM statuses WHERE chance(id, 11) < 0.003;
+CREATE PROCEDURE change(is_even boolean) BEGIN ATOMIC
+    DELETE FROM statuses WHERE chance(id, 11) < 0.003 * weight(created_at, is_even);
+    DELETE FROM favourites f
+    WHERE chance(id, 10) < 0.002 * weight(created_at, is_even) OR NOT EXISTS (SELECT FROM statuses WHERE id = f.status_id);
+    DELETE FROM follows WHERE chance(id, 10) < 0.005 * weight(created_at, is_even);
     INSERT INTO status_edits (id, status_id, text, created_at)
     SELECT id + version, id, text, created_at FROM statuses, generate_series(0, 1) version
-    WHERE chance(id, 12) < 0.002 AND uri IS NULL;
-    UPDATE statuses SET text = text || ' edited', edited_at = created_at + interval '1 hour' WHERE chance(id, 12) < 0.002;
+    WHERE chance(id, 12) < 0.002 * weight(created_at, is_even) AND uri IS NULL;
+    UPDATE statuses SET text = text || ' edited', edited_at = created_at + interval '1 hour'
+    WHERE chance(id, 12) < 0.002 * weight(created_at, is_even);
     UPDATE accounts SET display_name = 'Renamed' WHERE chance(id, 13) < 0.01;
 END;
 

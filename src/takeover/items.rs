@@ -1,7 +1,5 @@
 //! What a reader makes of the rows of a former server. Items name accounts and posts by the ids that they had there.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value as Json;
 
 use gaggle_base::id::UserId;
@@ -10,8 +8,9 @@ use gaggle_client::v2::access::Totp;
 use gaggle_client::v2::admin_model::Classification;
 use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::personal::{FilterSettings, ListSettings};
-use gaggle_client::v2::{Collection, Preferences, ProfileExtras, QuotePolicy, Value, Visibility};
+use gaggle_client::v2::{Collection, Preferences, ProfileExtras, QuotePolicy, ReplyPolicy, Value, Visibility};
 use gaggle_protocol::model::job::PushSubscription;
+use gaggle_protocol::model::users::auto_delete::Policy;
 
 /// The id of a row at the former server.
 pub(crate) type OldId = String;
@@ -77,6 +76,11 @@ pub(crate) enum Item {
     List(List),
     Filter(Filter),
     Report(Report),
+    Decision(Decision),
+    /// A custom emoji with its name.
+    Emoji(String, Box<Media>),
+    /// An account's policy for deleting its old posts, without its dates.
+    AutoDelete(OldId, Policy),
     App(App),
     Token(Token),
     Conversation(Conversation),
@@ -107,6 +111,8 @@ pub(crate) struct Login {
     /// A bcrypt hash.
     pub(crate) password: Option<String>,
     pub(crate) second_factor: Option<Totp>,
+    /// The hash of its issuer and its subject at the provider for single sign-on.
+    pub(crate) identity: Option<UserId>,
 }
 
 pub(crate) struct Profile {
@@ -191,6 +197,7 @@ pub(crate) struct Post {
     pub(crate) parent: Option<OldId>,
     pub(crate) quote: Option<Quote>,
     pub(crate) quote_policy: Option<QuotePolicy>,
+    pub(crate) reply_policy: Option<ReplyPolicy>,
     pub(crate) poll: Option<Poll>,
     /// The name and the website of the app that wrote it.
     pub(crate) app: Option<(String, Option<String>)>,
@@ -291,6 +298,18 @@ pub(crate) struct Report {
     pub(crate) classification: Classification,
 }
 
+/// What a moderator has done or noted.
+pub(crate) struct Decision {
+    pub(crate) by: Option<OldId>,
+    pub(crate) about: Option<OldId>,
+    /// Its name in the audit log.
+    pub(crate) action: &'static str,
+    pub(crate) text: String,
+    pub(crate) at: Wall,
+    /// Whether it is a warning that still holds.
+    pub(crate) is_warning: bool,
+}
+
 pub(crate) struct App {
     pub(crate) client_id: String,
     pub(crate) secret: String,
@@ -326,56 +345,4 @@ pub(crate) struct Markers {
     pub(crate) unread_after: Option<Wall>,
     /// The date of the oldest notification that is not cleared.
     pub(crate) oldest_notification: Option<Wall>,
-}
-
-/// What must be looked up before some items can be written.
-#[derive(Default)]
-pub(crate) struct Needs<'a> {
-    pub(crate) accounts: BTreeSet<&'a str>,
-    pub(crate) files: Vec<&'a File>,
-    /// The posts whose ids in the cluster are needed.
-    pub(crate) timestamps: BTreeSet<&'a str>,
-}
-
-impl<'a> Needs<'a> {
-    pub(crate) fn add(&mut self, item: &'a Item) {
-        let ids = |all: &'a [OldId]| all.iter().map(String::as_str);
-        match item {
-            Item::Act(act) | Item::Boost(act, _) | Item::Vote(act, _) => self.add_act(act),
-            Item::Picture(_, media) => self.add_media(media),
-            Item::Follow(Follow { by, of: other, .. }) | Item::Report(Report { by, about: other, .. }) => {
-                self.accounts.extend([by.as_str(), other]);
-            }
-            Item::Post(post) | Item::Scheduled(post) => {
-                self.accounts.extend(ids(&post.recipients).chain([post.by.as_str()]));
-                let stored = post.versions.iter().filter(|_| post.remote.is_none());
-                stored.flat_map(|version| &version.media).for_each(|media| self.add_media(media));
-            }
-            Item::List(list) => self.accounts.extend(ids(&list.members)),
-            Item::Filter(filter) => self.timestamps.extend(ids(&filter.posts)),
-            Item::PollId { post, .. } => self.timestamps.extend([post.as_str()]),
-            Item::Markers(markers) => self.timestamps.extend(markers.home.as_deref()),
-            Item::Narrowed(_)
-            | Item::Member(_)
-            | Item::Deletion { .. }
-            | Item::Remote { .. }
-            | Item::MutedThread { .. }
-            | Item::App(_)
-            | Item::Token(_)
-            | Item::Conversation(_)
-            | Item::NotificationId(..)
-            | Item::Contact(_) => {}
-        }
-    }
-
-    fn add_act(&mut self, act: &'a Act) {
-        self.accounts.extend(act.by.as_deref());
-        if let Target::Account(other) = &act.on {
-            self.accounts.insert(other);
-        }
-    }
-
-    fn add_media(&mut self, media: &'a Media) {
-        self.files.extend([&media.original].into_iter().chain(&media.preview));
-    }
 }

@@ -1,10 +1,12 @@
 //! Remembers in a file which writes and media files the cluster has, so that a later pass sends only the differences.
 //!
-//! A pass plans every row again, and looks each write up by its account and id. One with the same digest is *kept*. All
-//! other writes in the journal are *stale*: their rows have changed or vanished.
+//! A pass looks each write that it plans up by its account and id. One with the same digest is *kept*, as are those of a row
+//! whose [memo](crate::memo) holds. All other writes in the journal are *stale*: their rows have changed or vanished.
 //!
 //! A write is recorded before it is sent, and confirmed afterwards. One that is not confirmed may or may not be in the
 //! cluster, and is stale too. So the journal lists everything that a crash can have left there.
+
+mod memos;
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
@@ -23,7 +25,7 @@ const APPLICATION_ID: [u8; 4] = *b"GgTj";
 const APPLICATION_ID_AT: u64 = 68;
 /// The digest of a write that the cluster may lack. No other is even.
 const DISTRUSTED: i64 = 0;
-/// The writes that one step of [`Journal::find_stale`] reads.
+/// The writes that one step of [`Journal::scan`] reads.
 const SCAN_ROWS: usize = 50_000;
 
 const SCHEMA: &str = "
@@ -32,6 +34,8 @@ const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS writes (name BLOB PRIMARY KEY, digest INTEGER, number INTEGER, round INTEGER) WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS files (path TEXT PRIMARY KEY, file BLOB) WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS missing_files (path TEXT PRIMARY KEY) WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS memos (key BLOB PRIMARY KEY, memo BLOB) WITHOUT ROWID;
+    CREATE TEMP TABLE new_memos (key BLOB, memo BLOB);
     CREATE TEMP TABLE stale (number INTEGER PRIMARY KEY, name BLOB);";
 
 /// A write's account and request id.
@@ -70,8 +74,33 @@ pub(crate) struct Journal {
     path: PathBuf,
     connection: Connection,
     pub(crate) state: State,
-    /// One bit for each number: whether this pass has kept or recorded that write.
-    current: Vec<u8>,
+    /// The writes that this pass has kept or recorded.
+    current: Numbers,
+    /// Those that the cluster had when it began, if there are memos.
+    trusted: Numbers,
+}
+
+/// A set of the numbers of writes, with one bit for each.
+#[derive(Default)]
+struct Numbers(Vec<u8>);
+
+impl Numbers {
+    fn insert(&mut self, number: usize) {
+        self.0.resize(self.0.len().max(number / 8 + 1), 0);
+        self.0[number / 8] |= 1 << (number % 8);
+    }
+
+    fn contains(&self, number: usize) -> bool {
+        self.0.get(number / 8).is_some_and(|byte| byte & 1 << (number % 8) != 0)
+    }
+}
+
+/// A write as the journal lists it.
+struct Entry<'a> {
+    key: &'a [u8],
+    digest: i64,
+    number: usize,
+    round: u8,
 }
 
 fn key_of((user, id): &Name) -> Vec<u8> {
@@ -83,9 +112,14 @@ fn name_of(key: &[u8]) -> Option<Name> {
     Some((UserId(*user), std::str::from_utf8(id).ok()?.parse().ok()?))
 }
 
+/// A hash that SQLite can store as a number.
+pub(crate) fn digest(bytes: &[u8]) -> i64 {
+    let hash = blake3::hash(bytes);
+    i64::from_be_bytes(std::array::from_fn(|index| hash.as_bytes()[index]))
+}
+
 fn digest_of(write: &Write) -> i64 {
-    let hash = blake3::hash(&tagged::encode(write));
-    i64::from_be_bytes(std::array::from_fn(|index| hash.as_bytes()[index])) | 1
+    digest(&tagged::encode(write)) | 1
 }
 
 fn failed(path: &Path, error: impl std::fmt::Display) -> Error {
@@ -118,7 +152,13 @@ impl Journal {
         };
         let (connection, state) = open().map_err(|error| failed(path, error).hint("is another run using it?"))?;
         let state = state.map(|bytes| tagged::decode(&bytes)).transpose().map_err(|error| failed(path, error))?;
-        Ok(Self { path: path.to_owned(), connection, state: state.unwrap_or_default(), current: Vec::new() })
+        Ok(Self {
+            path: path.to_owned(),
+            connection,
+            state: state.unwrap_or_default(),
+            current: Numbers::default(),
+            trusted: Numbers::default(),
+        })
     }
 
     fn sql<T>(&self, work: impl FnOnce(&Connection) -> rusqlite::Result<T>) -> Result<T, Error> {
@@ -154,48 +194,53 @@ impl Journal {
         self.state.recorded == 0
     }
 
-    fn mark_current(&mut self, number: usize) {
-        self.current.resize(self.current.len().max(number / 8 + 1), 0);
-        self.current[number / 8] |= 1 << (number % 8);
-    }
-
-    fn is_current(&self, number: usize) -> bool {
-        self.current.get(number / 8).is_some_and(|byte| byte & 1 << (number % 8) != 0)
-    }
-
-    /// Keeps a write if the cluster has exactly that one, and returns whether it does.
-    pub(crate) fn keep(&mut self, write: &Write) -> Result<bool, Error> {
+    /// Keeps a write if the cluster has exactly that one, and returns its number then.
+    pub(crate) fn keep(&mut self, write: &Write) -> Result<Option<usize>, Error> {
         if self.state.confirmed == 0 {
-            return Ok(false);
+            return Ok(None);
         }
         let sql = "SELECT number FROM writes WHERE name = ? AND digest = ? AND number <= ?";
         let parameters = params![key_of(&write.name()), digest_of(write), self.state.confirmed];
         let number =
             self.sql(|connection| connection.prepare_cached(sql)?.query_row(parameters, |row| row.get(0)).optional())?;
-        number.into_iter().for_each(|number| self.mark_current(number));
-        Ok(number.is_some())
+        number.into_iter().for_each(|number| self.current.insert(number));
+        Ok(number)
     }
 
-    /// Collects the stale writes of a round that has planned all its rows. It reads some after a key, and returns the key at
-    /// which to continue.
-    pub(crate) fn find_stale(&self, round: Round, after: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-        self.sql(|connection| {
-            let mut scan =
-                connection.prepare("SELECT name, number, round FROM writes WHERE name > ? ORDER BY name LIMIT ?")?;
-            let mut add = connection.prepare("INSERT INTO stale VALUES (?, ?)")?;
-            let mut rows = scan.query(params![after, SCAN_ROWS])?;
-            let mut last = None;
-            while let Some(row) = rows.next()? {
-                let name: Vec<u8> = row.get(0)?;
-                let number = row.get(1)?;
-                let is_due = row.get::<_, u8>(2)? == round as u8 || number > self.state.confirmed;
-                if is_due && !self.is_current(number) {
-                    add.execute(params![number, name])?;
+    /// Visits all writes. It pauses now and then, because the session's connection runs on this thread too.
+    async fn scan(&self, mut visit: impl FnMut(Entry<'_>) -> rusqlite::Result<()>) -> Result<(), Error> {
+        let mut last = Vec::new();
+        loop {
+            let count = self.sql(|connection| {
+                let mut scan =
+                    connection.prepare_cached("SELECT * FROM writes WHERE name > ? ORDER BY name LIMIT ?")?;
+                let mut rows = scan.query(params![last.clone(), SCAN_ROWS])?;
+                let mut count = 0;
+                while let Some(row) = rows.next()? {
+                    let key = row.get_ref(0)?.as_blob()?;
+                    visit(Entry { key, digest: row.get(1)?, number: row.get(2)?, round: row.get(3)? })?;
+                    key.clone_into(&mut last);
+                    count += 1;
                 }
-                last = Some(name);
+                Ok(count)
+            })?;
+            if count < SCAN_ROWS {
+                return Ok(());
             }
-            Ok(last)
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Collects the stale writes of a round that has planned all its rows.
+    pub(crate) async fn find_stale(&self, round: Round) -> Result<(), Error> {
+        self.scan(|Entry { key, number, round: own, .. }| {
+            let is_due = own == round as u8 || number > self.state.confirmed;
+            if is_due && !self.current.contains(number) {
+                self.connection.prepare_cached("INSERT INTO stale VALUES (?, ?)")?.execute(params![number, key])?;
+            }
+            Ok(())
         })
+        .await
     }
 
     /// The first of those, in the order in which they were sent.
@@ -217,17 +262,21 @@ impl Journal {
         })
     }
 
-    /// Durably records writes that are about to be sent. Of two with one name, the cluster keeps one, as this does.
-    /// Returns the number of the last one.
-    pub(crate) fn record<'a>(&mut self, writes: impl Iterator<Item = &'a Write>, round: Round) -> Result<usize, Error> {
-        for write in writes {
-            self.state.recorded += 1;
-            let parameters = params![key_of(&write.name()), digest_of(write), self.state.recorded, round as u8];
-            self.sql(|connection| {
-                connection.prepare_cached("INSERT OR IGNORE INTO writes VALUES (?, ?, ?, ?)")?.execute(parameters)
-            })?;
-            self.mark_current(self.state.recorded);
-        }
+    /// Records a write that is about to be sent, and returns its number. Of two with one name, the cluster keeps the first, as
+    /// this does: the second gets no number.
+    pub(crate) fn record(&mut self, write: &Write, round: Round) -> Result<Option<usize>, Error> {
+        self.state.recorded += 1;
+        let number = self.state.recorded;
+        let parameters = params![key_of(&write.name()), digest_of(write), number, round as u8];
+        let added = self.sql(|connection| {
+            connection.prepare_cached("INSERT OR IGNORE INTO writes VALUES (?, ?, ?, ?)")?.execute(parameters)
+        })?;
+        self.current.insert(number);
+        Ok((added > 0).then_some(number))
+    }
+
+    /// Makes the recorded writes durable, and returns the number of the last one.
+    pub(crate) fn save_recorded(&self) -> Result<usize, Error> {
         self.save().map(|()| self.state.recorded)
     }
 

@@ -6,6 +6,7 @@
 //! | [`gotosocial`], [`mastodon`] | say which rows to read, and convert each into `items`, without side effects |
 //! | `writer` | turns items into the requests of an import, without side effects |
 //! | `journal` | remembers which requests the cluster has, so that a later pass sends only the differences |
+//! | `memo` | lets that pass skip a row that has not changed |
 //! | `queue` | holds those differences on disk, until the whole source is read |
 //! | `media` | reads the files from a folder or a bucket |
 //! | `cluster` | sends requests in batches, and erases those of earlier passes |
@@ -25,6 +26,8 @@ mod journal;
 mod keys;
 pub mod mastodon;
 mod media;
+mod memo;
+mod needs;
 mod queue;
 mod records;
 mod report;

@@ -9,6 +9,8 @@ use gaggle_client::v2::personal::{FollowOptions, MuteOptions, Note};
 use gaggle_client::v2::sign_up_guards::EmailBlock;
 use gaggle_client::v2::{Collection, Value, key_of};
 use gaggle_federation::discovery::parse_domain;
+use gaggle_protocol::model::media::site::{CATEGORY_CHARS_MAX, category};
+use gaggle_protocol::model::relay::{Relay, RelayState};
 
 /// What the account of a row has done to its target account.
 pub(crate) fn to_account(row: &Row, collection: Collection) -> Result<Act, Fault> {
@@ -93,6 +95,20 @@ pub(crate) fn domain(row: &Row) -> Result<String, Fault> {
 }
 
 pub(crate) fn domain_rule(row: &Row, severity: Severity) -> Converted {
+    let (rule, narrowed) = rule_of(row, severity)?;
+    Ok([own_rule(row, &rule)].into_iter().chain(narrowed).collect())
+}
+
+/// The item for a rule that an admin has made.
+pub(crate) fn own_rule(row: &Row, rule: &DomainRule) -> Item {
+    Act::of_staff(Collection::DomainRule, Target::Id(key_of(&rule.domain)))
+        .with(Value::of(rule))
+        .at(row.created())
+        .into()
+}
+
+/// The rule in a row, and why it is narrowed.
+pub(crate) fn rule_of(row: &Row, severity: Severity) -> Result<(DomainRule, Option<Item>), Fault> {
     let comment = |column| convert::plain(&row.string(column));
     let mut rule = DomainRule {
         domain: domain(row)?,
@@ -111,8 +127,28 @@ pub(crate) fn domain_rule(row: &Row, severity: Severity) -> Converted {
             narrowed = Some(Item::Narrowed("its comment was cut".to_owned()));
         }
     }
-    let act = Act::of_staff(Collection::DomainRule, Target::Id(key_of(&rule.domain))).with(Value::of(&rule));
-    Ok([act.at(row.created()).into()].into_iter().chain(narrowed).collect())
+    Ok((rule, narrowed))
+}
+
+/// The item for a relay, to which the site subscribes again. The site's public posts are sent to `publish_to`.
+pub(crate) fn relay(url: String, publish_to: Option<String>) -> Item {
+    let relay = Relay {
+        follow: key_of(format!("takeover {url}")),
+        state: RelayState::Pending,
+        actor: None,
+        error: None,
+        publish_to,
+        url,
+    };
+    Act::of_staff(Collection::Relay, Target::Id(relay.key())).with(Value::of(&relay)).into()
+}
+
+/// What the admin must do if members have used single sign-on. No takeover sets that up, because the site would then admit
+/// everybody whom the provider knows.
+pub(crate) fn sso_advice(issuer: &str, url: &str) -> String {
+    format!(
+        "members log in through {issuer}: set up [sso] with exactly this issuer, and register {url}/auth/callback there"
+    )
 }
 
 pub(crate) fn email_block(row: &Row, block: &EmailBlock) -> Vec<Item> {
@@ -139,18 +175,18 @@ pub(crate) fn rules(row: &Row) -> Converted {
     Ok(site_text("rules", &Vec::from_iter(row.rows("rules").iter().map(line)).join("\n")))
 }
 
-/// The item for a custom emoji.
+/// The items for a custom emoji, whose row has the part `category`.
 pub(crate) fn emoji(row: &Row, media: crate::items::Media) -> Converted {
     if row.flag("disabled") {
         return Fault::omitted("it is disabled");
     }
     let name = gaggle_client::v2::shortcode(&row.required("shortcode")?).or_else(Fault::omitted)?;
-    let mut items =
-        vec![Item::Picture(Act::of_staff(Collection::Emoji, Target::Tag(name.to_string())), Box::new(media))];
-    items.extend(narrowed([
-        (row.has("category_id"), "emoji have no categories"),
-        (!row.toggle("visible_in_picker").unwrap_or(true), "it is now in the picker"),
-    ]));
+    let mut items = vec![Item::Emoji(name.to_string(), Box::new(media))];
+    let heading = row.first("category").unwrap_or_default().string("name");
+    let category = category(&String::from_iter(heading.chars().take(CATEGORY_CHARS_MAX))).ok().flatten();
+    let sorting = Act::of_staff(Collection::EmojiCategory, Target::Tag(name.to_string()));
+    items.extend(category.map(|category| sorting.with(Value::Text(category)).into()));
+    items.extend(narrowed([(!row.toggle("visible_in_picker").unwrap_or(true), "it is now in the picker")]));
     Ok(items)
 }
 

@@ -2,15 +2,16 @@
 
 use serde_json::json;
 
-use super::media;
+use super::{media, policies};
 use crate::items::{Act, App, Item, Login, Member, Profile, Target, Token};
 use crate::source::row::{Converted, Fault, Row};
+use crate::source::schema::Schema;
 use crate::source::table::Table;
 use crate::{documents, keys, records};
 use gaggle_client::v2::former::FormerAccount;
 use gaggle_client::v2::personal::PostingDefaults;
 use gaggle_client::v2::remote::Migration;
-use gaggle_client::v2::{Collection, Preferences, ProfileExtras, Role, Value, Visibility, WebVisibility};
+use gaggle_client::v2::{Collection, Preferences, ProfileExtras, Role, Value, Visibility, WebVisibility, sso};
 use gaggle_protocol::model::job::{PushPolicy, PushSubscription};
 
 const ACTOR_TYPES: [(&str, &str); 6] =
@@ -29,9 +30,20 @@ const ALERTS: [(u32, &str); 10] = [
     (13, "update"),
 ];
 
-/// `server` is the id of the server's own account.
-pub(super) fn tables(server: &str) -> Vec<Table> {
-    let members = Table::new("members", "accounts", member)
+/// The columns of an account `t`. Its keys are JSON with numbers of hundreds of digits, which survive only in a text.
+pub(super) fn columns(schema: &Schema) -> String {
+    let column = |name| match name {
+        "private_key" | "public_key" => format!("CAST(t.{name} AS text) AS {name}"),
+        _ => format!("t.{name}"),
+    };
+    Vec::from_iter(schema.columns("accounts").map(column)).join(", ")
+}
+
+/// `server` is the id of the server's own account, and `issuer` its provider for single sign-on.
+pub(super) fn tables(schema: &Schema, server: &str, issuer: Option<String>) -> Vec<Table> {
+    let members = Table::new("members", "accounts", move |row| member(row, issuer.as_deref()))
+        .selecting(columns(schema))
+        .owned_by("id")
         .only(&format!("t.domain IS NULL AND t.id <> '{}'", server.replace('\'', "")))
         .with("user", "id", "users", "account_id")
         .with_query(
@@ -51,8 +63,10 @@ pub(super) fn tables(server: &str) -> Vec<Table> {
     vec![members, Table::new("apps", "applications", app), tokens]
 }
 
-pub(super) fn remote() -> Table {
+pub(super) fn remote(schema: &Schema) -> Table {
     Table::new("remote accounts", "accounts", remote_account)
+        .selecting(columns(schema))
+        .tracked()
         .only("t.domain IS NOT NULL AND t.id IN ({ids})")
         .with("emoji", "emojis", "emojis", "id")
 }
@@ -83,19 +97,26 @@ fn web_visibility(row: &Row) -> Option<Item> {
 }
 
 /// The login of a user, and why it is narrowed.
-fn login(user: &Row) -> (Login, Option<&'static str>) {
-    let mut login = Login { email: user.text("email"), password: user.text("encrypted_password"), second_factor: None };
+fn login(user: &Row, issuer: Option<&str>) -> (Login, Option<&'static str>) {
+    let identity = issuer.zip(user.text("external_id")).map(|(issuer, subject)| sso::identity(issuer, &subject));
+    let password = user.text("encrypted_password");
+    let mut login = Login { email: user.text("email"), password, second_factor: None, identity };
     if user.date("two_factor_enabled_at").is_some() {
         login.second_factor = keys::second_factor(&user.string("two_factor_secret"), user.list("two_factor_backups"));
         if login.second_factor.is_none() {
-            return (Login::default(), Some("its second factor cannot be read, so it needs a reset by the staff"));
+            let reason = "its second factor cannot be read, so it needs a reset by the staff";
+            return (Login { identity, ..Login::default() }, Some(reason));
         }
     }
-    let is_external = user.has("external_id");
-    (login, is_external.then_some("it has used single sign-on, so it needs a password reset"))
+    let is_external = user.has("external_id") && identity.is_none();
+    (
+        login,
+        is_external
+            .then_some("it has used single sign-on, which the configuration lacks, so it needs a password reset"),
+    )
 }
 
-fn member(row: &Row) -> Converted {
+fn member(row: &Row, issuer: Option<&str>) -> Converted {
     let account = identity(row)?;
     let id = account.id.clone();
     let user = row.first("user").unwrap_or_default();
@@ -105,7 +126,7 @@ fn member(row: &Row) -> Converted {
         return Fault::omitted("its e-mail address was never confirmed");
     }
 
-    let (login, narrowing) = login(&user);
+    let (login, narrowing) = login(&user, issuer);
     let description = |part| row.first(part).unwrap_or_default().string("description");
     let preferences = Preferences {
         bot: matches!(row.choice("actor_type", &ACTOR_TYPES)?, "Application" | "Service"),
@@ -113,6 +134,7 @@ fn member(row: &Row) -> Converted {
         sensitive: settings.flag("sensitive"),
         language: settings.text("language"),
         markdown: (settings.string("status_content_type") == "text/markdown").then_some(true),
+        feed: (!settings.flag("enable_rss")).then_some(false),
         fields: fields(row, "fields_raw"),
         ..Preferences::default()
     };
@@ -145,7 +167,7 @@ fn choices(id: &str, row: &Row, user: &Row, settings: &Row) -> Converted {
     let mut items = Vec::from_iter(web_visibility(row));
     // GoToSocial keeps robots from the pages of such accounts, and searches only what concerns the one who searches.
     let toggles = [
-        (Collection::NoIndex, !row.flag("discoverable")),
+        (Collection::NoIndex, !row.flag("discoverable") || row.toggle("indexable") == Some(false)),
         (Collection::SearchOptOut, true),
         (Collection::HiddenFollows, settings.flag("hide_collections")),
     ];
@@ -177,12 +199,8 @@ fn choices(id: &str, row: &Row, user: &Row, settings: &Row) -> Converted {
     let role = if user.flag("admin") { Some(Role::Admin) } else { user.flag("moderator").then_some(Role::Moderator) };
     let grant = Act::of_staff(Collection::Role, Target::Account(id.to_owned())).at(row.date("created_at"));
     items.extend(role.map(|role| grant.with(Value::of(&role)).into()));
-    let has_policy =
-        settings.0.keys().any(|name| name.starts_with("interaction_policy") && settings.json(name).is_object());
-    items.extend(records::narrowed([
-        (settings.has("theme") || settings.has("custom_css"), "profiles have no themes"),
-        (has_policy, "its new posts have no limits on replies, likes and boosts"),
-    ]));
+    items.extend(policies::defaults(id, settings));
+    items.extend(records::narrowed([(settings.has("theme") || settings.has("custom_css"), "profiles have no themes")]));
     Ok(items)
 }
 

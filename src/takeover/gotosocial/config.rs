@@ -47,12 +47,23 @@ impl Config {
         self.0.is_some()
     }
 
-    /// A setting in lowercase, whether it is quoted or not. The file may also nest it under the first word of its name.
+    /// A setting in lowercase.
     pub(super) fn text(&self, name: &str) -> Option<String> {
+        self.verbatim(name).map(|text| text.to_lowercase())
+    }
+
+    /// The provider for single sign-on, if that is on.
+    pub(super) fn issuer(&self) -> Result<Option<String>, Error> {
+        let is_on = self.is_on("oidc-enabled")?;
+        Ok(self.verbatim("oidc-issuer").filter(|_| is_on))
+    }
+
+    /// A setting, whether it is quoted or not. The file may also nest it under the first word of its name.
+    fn verbatim(&self, name: &str) -> Option<String> {
         let all = self.0.as_ref()?;
         let nested = || name.split_once('-').and_then(|(group, rest)| member(member(all, group)?, rest));
         let text = match member(all, name).or_else(nested)? {
-            Yaml::String(text) | Yaml::Real(text) => text.trim().to_lowercase(),
+            Yaml::String(text) | Yaml::Real(text) => text.trim().to_owned(),
             Yaml::Integer(number) => number.to_string(),
             Yaml::Boolean(flag) => flag.to_string(),
             Yaml::Array(_) | Yaml::Hash(_) | Yaml::Alias(_) | Yaml::Null | Yaml::BadValue => return None,

@@ -1,9 +1,11 @@
-//! Reads the SQLite database of a GoToSocial.
+//! Reads the database of a GoToSocial, which is in SQLite or PostgreSQL.
 
 mod accounts;
 mod config;
+mod domains;
 mod media;
 mod personal;
+mod policies;
 mod posts;
 mod site;
 mod staff;

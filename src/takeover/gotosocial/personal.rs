@@ -22,7 +22,7 @@ pub(super) fn tables() -> Vec<Table> {
                    WHERE e.list_id IN ({ids}) ORDER BY e.id";
     let thread = "SELECT thread_id AS link, id, in_reply_to_id FROM statuses WHERE thread_id IN ({ids}) ORDER BY id";
     vec![
-        Table::new("follows", "follows", records::follow),
+        Table::new("follows", "follows", records::follow).tracked(),
         Table::new("follow requests", "follow_requests", records::follow_request),
         Table::new("blocks", "blocks", records::block),
         Table::new("mutes", "user_mutes", |row| records::mute(row, "notifications")),

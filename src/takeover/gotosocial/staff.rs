@@ -1,25 +1,16 @@
 //! Converts what the staff have decided and written.
 
-use super::config::Config;
-use super::media;
+use super::{accounts, media};
 use crate::items::{Act, Item, Media, Report, Site, Target};
 use crate::records;
 use crate::source::row::{Converted, Fault, Row};
+use crate::source::schema::Schema;
 use crate::source::table::{Table, Turn};
 use gaggle_client::v2::Collection;
 use gaggle_client::v2::admin_model::Classification;
-use gaggle_client::v2::federation_model::Severity;
 use gaggle_client::v2::sign_up_guards::EmailBlock;
-use gaggle_ops::error::Error;
 
-pub(super) fn tables(site: &Site, config: &Config) -> Result<Vec<Table>, Error> {
-    let blocks = Table::new("domain rules", "domain_blocks", |row| records::domain_rule(row, Severity::Suspend));
-    let allows = Table::new("domain rules", "domain_allows", |row| records::domain_rule(row, Severity::Allow));
-    // A domain may have both, and the mode decides which one counts.
-    let [blocks, allows] = match config.is_allow_list()? {
-        true => [blocks, allows.only("t.domain NOT IN (SELECT domain FROM domain_blocks)")],
-        false => [blocks.only("t.domain NOT IN (SELECT domain FROM domain_allows)"), allows],
-    };
+pub(super) fn tables(schema: &Schema, site: &Site) -> Vec<Table> {
     let email_block = |row: &Row| Ok(records::email_block(row, &EmailBlock::Domain(records::domain(row)?)));
     // The block of a domain suspends its accounts, and the cluster's rule will do the same.
     let sanctioned =
@@ -27,19 +18,28 @@ pub(super) fn tables(site: &Site, config: &Config) -> Result<Vec<Table>, Error> 
                        OR t.silenced_at IS NOT NULL OR t.sensitized_at IS NOT NULL OR t.id IN (SELECT account_id FROM users WHERE disabled))";
     let rules = "SELECT 'all' AS link, text FROM rules WHERE NOT deleted AND 'all' IN ({ids}) ORDER BY \"order\"";
 
-    Ok(vec![
-        Table::new("emoji", "emojis", emoji).only("t.domain IS NULL"),
+    vec![
+        Table::new("emoji", "emojis", emoji).only("t.domain IS NULL").with(
+            "category",
+            "category_id",
+            "emoji_categories",
+            "id",
+        ),
+        Table::new("site texts", "instance_settings", texts),
         Table::new("site texts", "instances", texts)
             .only(&format!("t.domain = '{}'", site.actor.name.replace('\'', ""))),
         Table::new("site texts", "rules", records::rules)
             .selected_by("SELECT DISTINCT 'all' AS id FROM rules WHERE NOT deleted")
             .with_query("rules", "id", "rules", rules),
         Table::new("open reports", "reports", report).written(Turn::InLastPass).only("t.action_taken_at IS NULL"),
-        blocks,
-        allows,
         Table::new("address blocks", "email_domain_blocks", email_block),
-        Table::new("sanctions", "accounts", sanctions).only(sanctioned).with("user", "id", "users", "account_id"),
-    ])
+        Table::new("sanctions", "accounts", sanctions).selecting(accounts::columns(schema)).only(sanctioned).with(
+            "user",
+            "id",
+            "users",
+            "account_id",
+        ),
+    ]
 }
 
 fn emoji(row: &Row) -> Converted {

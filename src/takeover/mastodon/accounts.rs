@@ -5,7 +5,7 @@ use std::rc::Rc;
 use serde_json::json;
 
 use super::environment::{Environment, SERVER_ACCOUNT};
-use super::{logins, media};
+use super::{forks, logins, media, ostatus};
 use crate::items::{Act, Item, Member, Profile, Target};
 use crate::source::row::{Converted, Fault, Row};
 use crate::source::table::Table;
@@ -35,6 +35,7 @@ pub(super) fn members(environment: &Rc<Environment>, defaults: Defaults) -> Tabl
     let environment = Rc::clone(environment);
     Table::new("members", "accounts", move |row| member(&environment, defaults, row))
         .only(&format!("t.domain IS NULL AND t.id <> {SERVER_ACCOUNT}"))
+        .owned_by("id")
         .with("keys", "id", "keypairs", "account_id")
         .with("user", "id", "users", "account_id")
         .with("role", "user.role_id", "user_roles", "id")
@@ -50,6 +51,7 @@ pub(super) fn remote(environment: &Rc<Environment>) -> Table {
         media::emoji_query("accounts t JOIN accounts a ON a.id = t.id", "concat(t.display_name, t.note, t.fields)");
     Table::new("remote accounts", "accounts", move |row| remote_account(&environment, row))
         .only("t.domain IS NOT NULL AND t.id IN ({ids})")
+        .tracked()
         .with("keys", "id", "keypairs", "account_id")
         .with("moved_to", "moved_to_account_id", "accounts", "id")
         .with_query("emoji", "id", "custom_emojis", &emoji)
@@ -89,6 +91,9 @@ fn profile(row: &Row, settings: &Row) -> Result<Profile, Fault> {
         sensitive: settings.flag("default_sensitive"),
         language: settings.text("default_language"),
         quote_policy: quote_policy.transpose()?,
+        markdown: (settings.string("default_content_type") == "text/markdown").then_some(true),
+        members_only: forks::posts_locally(settings).then_some(true),
+        feed: settings.flag("norss").then_some(false),
         fields: fields(row),
         ..Preferences::default()
     };
@@ -136,7 +141,13 @@ fn member(environment: &Environment, defaults: Defaults, row: &Row) -> Converted
     items.extend(choices(environment, &id, row, &user)?);
     items.extend(role(&id, row));
     let hides_tabs = ["show_media", "show_featured"].iter().any(|tab| !row.toggle(tab).unwrap_or(true));
-    items.extend(records::narrowed([(hides_tabs, "its profile has all tabs again")]));
+    items.extend(records::narrowed([
+        (hides_tabs, "its profile has all tabs again"),
+        (settings.flag("hide_followers_count"), "the number of its followers is shown again"),
+        (settings.string("default_content_type") == "text/html", "its new posts are plain text, and not HTML"),
+        (row.first("role").is_some_and(|role| role.flag("require_2fa")), "its role no longer requires a second factor"),
+        (row.flag("memorial"), "its login is disabled, and it is no longer marked as a memorial"),
+    ]));
     Ok(items)
 }
 
@@ -209,7 +220,7 @@ fn role(id: &str, row: &Row) -> Vec<Item> {
 }
 
 fn remote_account(environment: &Environment, row: &Row) -> Converted {
-    let uri = row.required("uri")?;
+    let uri = ostatus::account_uri(row)?;
     let name = row.required("username")?;
     let key = |pair: &Row| documents::key(&pair.string("uri"), &uri, &pair.string("public_key"));
     let mut keys = Vec::from_iter(rsa_keys(row).iter().map(key));
@@ -222,7 +233,7 @@ fn remote_account(environment: &Environment, row: &Row) -> Converted {
         "name": row.text("display_name"),
         "summary": row.text("note"),
         "url": row.text("url"),
-        "inbox": row.text("inbox_url"),
+        "inbox": ostatus::inbox(row, &uri),
         "endpoints": {"sharedInbox": row.text("shared_inbox_url")},
         "outbox": row.text("outbox_url"),
         "followers": row.text("followers_url"),

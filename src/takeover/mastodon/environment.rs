@@ -20,9 +20,10 @@ pub(super) struct Environment {
 }
 
 /// The variables that a takeover needs. Other lines are skipped, because Docker allows values that the parser rejects.
-const USED: [&str; 18] = [
+const USED: [&str; 23] = [
     "ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT",
     "ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY",
+    "ALTERNATE_DOMAINS",
     "AUTHORIZED_FETCH",
     "DISALLOW_UNAUTHENTICATED_API_ACCESS",
     "EMAIL_DOMAIN_ALLOWLIST",
@@ -32,6 +33,10 @@ const USED: [&str; 18] = [
     "LIMITED_FEDERATION_MODE",
     "LOCAL_DOMAIN",
     "LOCAL_HTTPS",
+    "MAX_TOOT_CHARS",
+    "OIDC_ENABLED",
+    "OIDC_ISSUER",
+    "OIDC_UID_FIELD",
     "OMNIAUTH_ONLY",
     "RAILS_ENV",
     "SINGLE_USER_MODE",
@@ -90,6 +95,12 @@ impl Environment {
         self.get(name) == Some("true")
     }
 
+    /// The provider for single sign-on, if Mastodon knows its users by their subjects, as Gaggle does.
+    pub(super) fn issuer(&self) -> Option<&str> {
+        let has_subjects = self.get("OIDC_UID_FIELD").is_none_or(|claim| claim == "sub");
+        self.get("OIDC_ISSUER").filter(|_| self.is_on("OIDC_ENABLED") && has_subjects)
+    }
+
     /// Whether it federates only with the domains that it allows.
     pub(super) fn is_allow_list(&self) -> bool {
         self.get("LIMITED_FEDERATION_MODE").or(self.get("WHITELIST_MODE")) == Some("true")
@@ -108,7 +119,7 @@ impl Environment {
 
     /// The URI of any account.
     pub(super) fn uri(&self, account: &Row) -> Result<String, Fault> {
-        if account.has("domain") { account.required("uri") } else { self.actor_uri(account) }
+        if account.has("domain") { super::ostatus::account_uri(account) } else { self.actor_uri(account) }
     }
 }
 

@@ -4,36 +4,52 @@ use super::environment::Environment;
 use crate::items::{App, Item, Login, Token};
 use crate::keys;
 use crate::source::row::{Converted, Fault, Row};
+use crate::source::schema::Schema;
 use crate::source::table::Table;
+use gaggle_client::v2::sso;
 use gaggle_protocol::model::job::{PushPolicy, PushSubscription};
 
-pub(super) fn tables() -> Vec<Table> {
-    // The only superapp is the web UI, whose tokens are the sessions of browsers.
-    let of_browser = "SELECT 1 FROM oauth_applications a WHERE a.id = t.application_id AND a.superapp";
+/// The web UI is the first superapp. Staff may have made others, so that they need no consent.
+const WEB_UI: &str = "(SELECT min(id) FROM oauth_applications WHERE superapp)";
+
+pub(super) fn tables(schema: &Schema) -> Vec<Table> {
+    let mut of_app = format!("t.revoked_at IS NULL AND (t.application_id = {WEB_UI}) IS NOT TRUE");
+    // The sessions of browsers may belong to any superapp.
+    if schema.has("session_activations") {
+        of_app += " AND NOT EXISTS (SELECT 1 FROM session_activations s WHERE s.access_token_id = t.id)";
+    }
     let tokens = Table::new("tokens", "oauth_access_tokens", token)
-        .only(&format!("t.revoked_at IS NULL AND NOT EXISTS ({of_browser})"))
+        .only(&of_app)
         .with("user", "resource_owner_id", "users", "id")
         .with("app", "application_id", "oauth_applications", "id")
         .with("push", "id", "web_push_subscriptions", "access_token_id");
-    vec![Table::new("apps", "oauth_applications", app).only("NOT t.superapp"), tokens]
+    vec![Table::new("apps", "oauth_applications", app).only(&format!("t.id IS DISTINCT FROM {WEB_UI}")), tokens]
 }
 
 /// The login of an account, and why it is narrowed.
 pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Login, Option<&'static str>) {
-    let mut login = Login { email: user.text("email"), password: user.text("encrypted_password"), second_factor: None };
+    let subject = account.rows("identities").into_iter().find(|one| one.string("provider") == "openid_connect");
+    let subject = subject.and_then(|one| one.text("uid"));
+    let identity = environment.issuer().zip(subject).map(|(issuer, subject)| sso::identity(issuer, &subject));
+    let password = user.text("encrypted_password");
+    let mut login = Login { email: user.text("email"), password, second_factor: None, identity };
     let has_security_keys = account.first("security_keys").is_some();
     if user.flag("otp_required_for_login") || has_security_keys {
         let secret = environment.secrets.decrypt(user, "otp_secret").filter(|_| user.flag("otp_required_for_login"));
         login.second_factor = secret.and_then(|secret| keys::second_factor(&secret, user.list("otp_backup_codes")));
         if login.second_factor.is_none() {
-            return (Login::default(), Some("its second factor cannot be taken, so it needs a reset by the staff"));
+            let reason = "its second factor cannot be taken, so it needs a reset by the staff";
+            return (Login { identity, ..Login::default() }, Some(reason));
         }
     }
 
     let narrowing = if has_security_keys {
         Some("its security keys end, and its authenticator app stays")
+    } else if identity.is_none() && account.first("identities").is_some() {
+        Some("its single sign-on is not OpenID Connect with the claim sub, so it needs a password reset")
     } else {
-        account.first("identities").map(|_| "it has used single sign-on, so it needs a password reset")
+        let is_external = user.has("id") && identity.is_none() && login.password.is_none();
+        is_external.then_some("it has no password, as with LDAP or PAM, so it needs a password reset")
     };
     (login, narrowing)
 }

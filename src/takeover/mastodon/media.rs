@@ -53,6 +53,11 @@ pub(super) fn attachment(row: &Row) -> Result<Media, Fault> {
     // A remote file that is not cached has no name and no type.
     let mut original = File { size: size("original"), ..file(row, FILES, "file", "original").unwrap_or_default() };
     let (usual_type, small) = match kind {
+        // The preview of a still GIF is a copy of it, under the name of a PNG file.
+        Kind::Image if original.content_type == "image/gif" => {
+            let small = still(row, FILES, "file", "small");
+            ("image/gif", small.map(|small| File { content_type: "image/gif".to_owned(), ..small }))
+        }
         Kind::Image => ("image/jpeg", file(row, FILES, "file", "small")),
         Kind::Loop | Kind::Video => ("video/mp4", still(row, FILES, "file", "small")),
         Kind::Audio => ("audio/mpeg", None),

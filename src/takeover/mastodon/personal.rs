@@ -5,11 +5,13 @@ use crate::records;
 use crate::source::row::{Converted, Fault, Row};
 use crate::source::table::{Table, Turn};
 use gaggle_base::id::Hashtag;
+use gaggle_base::time::Wall;
 use gaggle_client::v2::personal::{
     FilterAction, FilterContext, FilterSettings, ListSettings, NotificationPolicy, RepliesPolicy, RequestDecision,
     Verdict,
 };
 use gaggle_client::v2::{Collection, Value, key_of};
+use gaggle_protocol::model::users::auto_delete::{Exception, Policy};
 
 /// The newest notifications of each member whose ids an app can still page from. An id says nothing about its date.
 const NOTIFICATION_IDS: usize = 40;
@@ -19,7 +21,7 @@ pub(super) fn tables() -> Vec<Table> {
         "SELECT conversation_id AS link, id, in_reply_to_id FROM statuses WHERE conversation_id IN ({ids}) ORDER BY id";
     let featured = |row: &Row| Ok(vec![records::to_account(row, Collection::FeaturedAccount)?.into()]);
     vec![
-        Table::new("follows", "follows", records::follow),
+        Table::new("follows", "follows", records::follow).tracked(),
         Table::new("follow requests", "follow_requests", records::follow_request),
         Table::new("blocks", "blocks", records::block),
         Table::new("blocks", "account_domain_blocks", domain_block),
@@ -41,6 +43,9 @@ pub(super) fn tables() -> Vec<Table> {
         ),
         Table::new("notification settings", "notification_policies", notification_policy),
         Table::new("notification settings", "notification_permissions", accepted_sender),
+        Table::new("automatic deletion", "account_statuses_cleanup_policies", auto_delete)
+            .written(Turn::InLastPass)
+            .only("t.enabled"),
         Table::new("conversations", "account_conversations", conversation)
             .only("t.account_id IN (SELECT account_id FROM users)"),
     ]
@@ -145,6 +150,31 @@ fn notification_policy(row: &Row) -> Converted {
         items.push(Item::Narrowed("Gaggle has no rule for the notifications of bots".to_owned()));
     }
     Ok(items)
+}
+
+fn auto_delete(row: &Row) -> Converted {
+    if row.flag("keep_local") {
+        return Fault::omitted("it keeps local-only posts, which Gaggle's cannot, so it is off");
+    }
+    let exceptions = [
+        ("keep_direct", Exception::Direct),
+        ("keep_pinned", Exception::Pinned),
+        ("keep_self_fav", Exception::Liked),
+        ("keep_self_bookmark", Exception::Bookmarked),
+        ("keep_polls", Exception::Polls),
+        ("keep_media", Exception::Media),
+    ];
+    let kept = exceptions.into_iter().filter(|(column, _)| row.toggle(column) != Some(false));
+    let seconds: u32 = row.number("min_status_age").map_or(Fault::omitted("its age is damaged"), Ok)?;
+    let policy = Policy {
+        days: seconds.div_ceil(86_400),
+        keep: kept.map(|(_, exception)| exception).collect(),
+        min_likes: row.number("min_favs"),
+        min_boosts: row.number("min_reblogs"),
+        saved: Wall(0),
+        delay: None,
+    };
+    Ok(vec![Item::AutoDelete(row.required("account_id")?, policy)])
 }
 
 fn accepted_sender(row: &Row) -> Converted {

@@ -4,7 +4,8 @@ use std::rc::Rc;
 
 use super::accounts::default_visibility;
 use super::environment::Environment;
-use super::media;
+use super::forks::{self, Fork};
+use super::{media, ostatus};
 use crate::items::{Act, Item, Media, Poll, Post, Quote, RemotePost, Target, Version};
 use crate::source::row::{Converted, Fault, Row};
 use crate::source::schema::Schema;
@@ -62,7 +63,7 @@ fn is_taken(schema: &Schema) -> String {
 /// The query for the authors of some rows.
 fn authors(schema: &Schema) -> String {
     let scheme = if schema.has_column("accounts", "id_scheme") { ", id_scheme" } else { "" };
-    format!("SELECT id AS link, id, username, domain, sensitized_at{scheme} FROM accounts WHERE id IN ({{ids}})")
+    format!("SELECT id AS link, id, username, domain, uri, sensitized_at{scheme} FROM accounts WHERE id IN ({{ids}})")
 }
 
 /// The posts that meet a condition.
@@ -106,6 +107,7 @@ pub(super) fn evidence(environment: &Rc<Environment>, schema: &Schema) -> [Table
 pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Table> {
     let accounts = &authors(schema);
     let [for_boosts, for_likes] = [(); 2].map(|()| Rc::clone(environment));
+    let fork = Fork::of(schema);
     let of_member = format!("(SELECT id FROM statuses WHERE account_id IN {LOCAL})");
     let boosts = format!(
         "t.deleted_at IS NULL AND t.reblog_of_id IS NOT NULL
@@ -115,26 +117,29 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
     let likes = format!("t.account_id IN {LOCAL} OR EXISTS (SELECT 1 FROM {of_member} p WHERE p.id = t.status_id)");
     let votes = "SELECT min(id) AS id, account_id, poll_id, min(created_at) AS created_at, array_agg(choice ORDER BY choice) AS choices
                  FROM poll_votes GROUP BY account_id, poll_id ORDER BY 1";
+    let mut boosts = Table::new("boosts", "statuses", move |row| boost(&for_boosts, row))
+        .only(&boosts)
+        .tracked()
+        .with_query("author", "account_id", "accounts", accounts);
+    if fork.is_some() {
+        let boosted = "SELECT id AS link, local_only FROM statuses WHERE id IN ({ids})";
+        boosts = boosts.with_query("boosted", "reblog_of_id", "statuses", boosted);
+    }
     vec![
-        posts("posts", &is_taken(schema), environment, schema),
-        Table::new("boosts", "statuses", move |row| boost(&for_boosts, row)).only(&boosts).with_query(
+        posts("posts", &is_taken(schema), environment, schema).tracked(),
+        boosts,
+        Table::new("likes", "favourites", move |row| like(&for_likes, row)).only(&likes).tracked().with_query(
             "author",
             "account_id",
             "accounts",
             accounts,
         ),
-        Table::new("likes", "favourites", move |row| like(&for_likes, row)).only(&likes).with_query(
-            "author",
-            "account_id",
-            "accounts",
-            accounts,
-        ),
-        Table::new("bookmarks", "bookmarks", records::bookmark),
+        Table::new("bookmarks", "bookmarks", records::bookmark).tracked(),
         Table::new("polls", "polls", records::poll_id)
             .written(Turn::AfterPosts)
             .only(&format!("t.status_id IN (SELECT id FROM statuses t WHERE {})", is_taken(schema))),
         Table::new("votes", "poll_votes", records::vote).selected_by(votes).with("poll", "poll_id", "polls", "id"),
-        Table::new("scheduled posts", "scheduled_statuses", scheduled)
+        Table::new("scheduled posts", "scheduled_statuses", move |row| scheduled(fork, row))
             .with("media", "id", "media_attachments", "scheduled_status_id")
             .with("author", "account_id", "accounts", "id")
             .with("user", "account_id", "users", "account_id"),
@@ -158,12 +163,19 @@ fn attachments(post: &Row, listed: &Row, column: &str) -> Result<Vec<Media>, Fau
     Ok(all)
 }
 
+fn is_local(post: &Row) -> bool {
+    post.first("author").is_some_and(|author| !author.has("domain"))
+}
+
 /// A version of a post, from its own row or from that of an edit.
 fn version(row: &Row, post: &Row) -> Result<Version, Fault> {
+    let text = row.string("text");
+    let (text, is_markdown) = if is_local(post) { forks::source(text, (row, "content_type"))? } else { (text, None) };
     Ok(Version {
         at: row.date("edited_at").map_or_else(|| row.required_created(), Ok)?,
-        text: row.string("text"),
-        is_markdown: None,
+        text,
+        // Without a column for the format, no edit changes it.
+        is_markdown: is_markdown.filter(|_| row.0.contains_key("content_type")),
         warning: row.string("spoiler_text"),
         is_sensitive: row.flag("sensitive") || records::has_sensitized_author(post),
         language: post.text("language"),
@@ -207,7 +219,7 @@ fn quote(environment: &Environment, row: &Row, quote: &Row) -> Result<Option<Quo
 fn post(environment: &Environment, row: &Row) -> Converted {
     let id = row.required("id")?;
     let by = row.required("account_id")?;
-    let is_local = row.first("author").is_some_and(|author| !author.has("domain"));
+    let is_local = is_local(row);
     let mut narrowings = Vec::from_iter(
         (row.string("visibility") == LIMITED).then_some("it is now a direct post to those whom it addresses"),
     );
@@ -215,7 +227,7 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     // The last edit is the present version, which the post's own row has too.
     let mut edits = if is_local { row.rows("edits") } else { Vec::new() };
     edits.pop();
-    let versions = edits.iter().chain([row]).map(|one| version(one, row)).collect::<Result<_, _>>()?;
+    let mut versions = edits.iter().chain([row]).map(|one| version(one, row)).collect::<Result<Vec<_>, _>>()?;
     let requested = row.first("quote");
     let quote = requested.as_ref().map(|one| quote(environment, row, one)).transpose()?.flatten();
     if requested.is_some() && quote.is_none() {
@@ -226,14 +238,21 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     let visibility = row.choice("visibility", &VISIBILITIES)?;
     let mentions = row.rows("mentions").into_iter().filter(|one| visibility.is_restricted() || !one.flag("silent"));
     let recipients = mentions.filter_map(|mention| mention.text("account_id")).collect();
+    let is_local_only = is_local && forks::is_local_only(row);
+    // Anybody can guess such an address, and the cluster serves a file to whoever has one.
+    if let Some(last) = versions.last_mut().filter(|_| !visibility.is_restricted() && !is_local_only) {
+        for media in &mut last.media {
+            media.original.served_at.extend(media.id.as_ref().map(|id| format!("/media/{id}")));
+        }
+    }
 
     let hashtags = row.each("hashtags", "name");
     let tags = hashtags.iter().map(|name| documents::hashtag(name)).chain(media::emoji_tags(row)).collect();
-    let parent_uri = row.first("parent").and_then(|parent| parent.text("uri"));
+    let parent_uri = row.first("parent").and_then(|parent| parent.text("uri")).filter(|uri| ostatus::is_http(uri));
     let remote = if is_local {
         None
     } else {
-        Some(RemotePost { uri: row.required("uri")?, url: row.text("url"), parent_uri, tags })
+        Some(RemotePost { uri: ostatus::post_uri(row)?, url: row.text("url"), parent_uri, tags })
     };
     let pin = row.first("pins").map(|pin| Act::of(&by, Collection::Pin, Target::Post(id.clone())).at(pin.created()));
     let post = Post {
@@ -243,10 +262,11 @@ fn post(environment: &Environment, row: &Row) -> Converted {
         created: row.required_created()?,
         visibility,
         recipients,
-        is_local_only: false,
+        is_local_only,
         parent: row.text("in_reply_to_id"),
         quote,
         quote_policy: Some(quote_policy(row)),
+        reply_policy: None,
         poll: row.first("poll").as_ref().map(poll),
         app: row.first("app").map(|app| (app.string("name"), app.text("website"))),
         remote,
@@ -255,13 +275,17 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     Ok([Item::Post(Box::new(post))].into_iter().chain(pin.map(Item::from)).chain(narrowings).collect())
 }
 
-fn scheduled(row: &Row) -> Converted {
+fn scheduled(fork: Option<Fork>, row: &Row) -> Converted {
     let at = row.required_date("scheduled_at")?;
     let params = row.object("params");
+    let settings = row.first("user").unwrap_or_default().object("settings");
+    let format =
+        if params.has("content_type") { (&params, "content_type") } else { (&settings, "default_content_type") };
+    let (text, is_markdown) = forks::source(params.string("text"), format)?;
     let version = Version {
         at,
-        text: params.string("text"),
-        is_markdown: None,
+        text,
+        is_markdown,
         warning: params.string("spoiler_text"),
         is_sensitive: params.flag("sensitive") || records::has_sensitized_author(row),
         language: params.text("language"),
@@ -286,10 +310,11 @@ fn scheduled(row: &Row) -> Converted {
         created: at,
         visibility,
         recipients: Vec::new(),
-        is_local_only: false,
+        is_local_only: fork.is_some_and(|fork| fork.keeps_local(&params, &settings)),
         parent: params.text("in_reply_to_id"),
         quote: params.text("quoted_status_id").map(|post| Quote { post, stamp: None }),
         quote_policy: Some(quote_policy(&params)),
+        reply_policy: None,
         poll: Some(poll).filter(|poll| !poll.options.is_empty()),
         app: None,
         remote: None,
@@ -302,6 +327,9 @@ fn member_uri(environment: &Environment, row: &Row) -> Result<Option<String>, Fa
 }
 
 fn boost(environment: &Environment, row: &Row) -> Converted {
+    if forks::is_local_only(row) && !row.first("boosted").as_ref().is_some_and(forks::is_local_only) {
+        return Fault::omitted("it is local-only, but its post is not");
+    }
     let uri = member_uri(environment, row)?.map(|actor| format!("{actor}/statuses/{}/activity", row.string("id")));
     let act = Act::of(&row.required("account_id")?, Collection::Boost, Target::Post(row.required("reblog_of_id")?));
     let act = act.at(Some(row.required_created()?)).known_as(uri.or(row.text("uri")));

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::rc::Rc;
 
 use super::environment::{Environment, SERVER_ACCOUNT};
-use super::{accounts, logins, personal, posts, staff};
+use super::forks::Fork;
+use super::{accounts, history, logins, personal, posts, staff};
 use crate::items::Site;
 use crate::records;
 use crate::source::database::{Database, Reading};
@@ -14,10 +15,15 @@ use crate::source::names;
 use crate::source::row::Row;
 use crate::source::schema::{Schema, stop};
 use crate::source::table::Source;
+use gaggle_base::limits;
 use gaggle_ops::error::Error;
 
 /// The newest migrations of 4.3.0, and of the newest schema that is known.
 const MIGRATIONS: RangeInclusive<u64> = 20_241_007_071_624..=20_260_812_154_114;
+
+/// Columns that the post-deployment migrations of 4.3 remove.
+const LEFTOVERS: [(&str, &str); 3] =
+    [("users", "admin"), ("accounts", "devices_url"), ("notification_policies", "filter_not_following")];
 
 /// The variables that let nobody sign up if they are `true`, and those that restrict the e-mail addresses.
 const CLOSING: [&str; 2] = ["SINGLE_USER_MODE", "OMNIAUTH_ONLY"];
@@ -44,11 +50,12 @@ pub async fn open(address: &str, environment: &Path, reading: Reading) -> Result
     let hides_pages = settings.get("noindex").is_some_and(|value| value == "true");
     let defaults = accounts::Defaults { hides_pages };
 
+    let personal = [posts::tables(&environment, &schema), personal::tables()].into_iter().flatten();
     let tables = [
         vec![accounts::members(&environment, defaults)],
-        logins::tables(),
-        posts::tables(&environment, &schema),
-        personal::tables(),
+        logins::tables(&schema),
+        personal.map(|table| table.owned_by("account_id")).collect(),
+        history::tables(),
         staff::tables(&environment, &schema),
         personal::markers(),
     ];
@@ -63,12 +70,23 @@ async fn check_version(database: &Database, schema: &Schema) -> Result<(), Error
     let newest =
         database.rows("SELECT max(version) AS version FROM schema_migrations").await?.pop().unwrap_or_default();
     match newest.number::<u64>("version") {
-        Some(version) if MIGRATIONS.contains(&version) => Ok(()),
+        Some(version) if MIGRATIONS.contains(&version) => check_migrated(schema),
         Some(version) if version < *MIGRATIONS.start() => {
             Err(stop(format!("the schema version {version}")).hint("upgrade the server to Mastodon 4.3 or later first"))
         }
-        Some(_) | None => Err(stop(format!("the schema version {}", newest.string("version")))),
+        Some(_) | None => Err(stop(format!("the schema version {}", newest.string("version")))
+            .hint("it is later than Mastodon 4.7: use a later Gaggle")),
     }
+}
+
+fn check_migrated(schema: &Schema) -> Result<(), Error> {
+    let Some((table, column)) = LEFTOVERS.into_iter().find(|(table, column)| schema.has_column(table, column)) else {
+        return Ok(());
+    };
+    Err(Error::invalid(format!(
+        "the database still has {table}.{column}, so its post-deployment migrations have not run"
+    ))
+    .hint("run `rails db:migrate` on the server, without SKIP_POST_DEPLOYMENT_MIGRATIONS"))
 }
 
 fn wrong_secrets() -> Error {
@@ -110,7 +128,8 @@ async fn site(
         "none" | "" => ("invite", false),
         other => return Err(stop(format!("the registrations_mode {other:?}"))),
     };
-    let (registration, narrowings) = restricted(registration, environment, &stored);
+    let (registration, mut narrowings) = restricted(registration, environment, &stored);
+    narrowings.extend(lost_settings(environment, &stored));
     let is_allow_list = environment.is_allow_list();
     let signs = environment.get("AUTHORIZED_FETCH").unwrap_or(stored("authorized_fetch")) == "true";
     let is_private = environment.is_on("DISALLOW_UNAUTHENTICATED_API_ACCESS");
@@ -124,13 +143,22 @@ async fn site(
         is_allow_list.then_some(("federation.allow_list", "true")),
         handle_domain.as_deref().map(|domain| ("federation.handle_domain", domain)),
     ];
-    let settings = settings.into_iter().flatten().map(|(key, value)| (key, value.to_owned())).collect();
+    let mut settings = Vec::from_iter(settings.into_iter().flatten().map(|(key, value)| (key, value.to_owned())));
+    let fork = Fork::of(schema);
+    let length =
+        environment.get("MAX_TOOT_CHARS").filter(|_| fork.is_some()).and_then(|text| text.parse::<usize>().ok());
+    let length = length.map(|chars| chars.clamp(limits::POST_CHARS_MAX, limits::LONG_POST_CHARS_MAX));
+    settings.extend(length.map(|chars| ("posts.max_characters", chars.to_string())));
     let push_key = environment.get("VAPID_PRIVATE_KEY").zip(environment.get("VAPID_PUBLIC_KEY"));
     let push_key = push_key.map(|(private, public)| [private.to_owned(), public.to_owned()]);
     let key = key.ok_or_else(wrong_secrets)?;
 
     let mut records = Vec::from_iter(needs_approval.then(records::approval));
-    if stored("timeline_preview") == "false" || FEEDS.iter().any(|name| !matches!(stored(name), "" | "public")) {
+    // Without a setting, glitch-soc hides its timelines.
+    let is_opened = stored("timeline_preview") == "true" || FEEDS.iter().all(|name| stored(name) == "public");
+    let is_closed =
+        stored("timeline_preview") == "false" || FEEDS.iter().any(|name| !matches!(stored(name), "" | "public"));
+    if is_closed || (fork == Some(Fork::Glitch) && !is_opened) {
         records.extend(records::hidden_timelines());
     }
     Ok(Site { url: environment.url.clone(), handle_domain, actor, key, push_key, settings, records, narrowings })
@@ -150,4 +178,22 @@ fn restricted<'a>(
     let reason = |name| format!("Gaggle has nothing like {name}, so a sign-up now needs an invite");
     let reasons = Vec::from_iter(variables.chain(settings).filter(|_| mode == "open").map(reason));
     (if reasons.is_empty() { mode } else { "invite" }, reasons)
+}
+
+/// The settings that end, or that need the admin.
+fn lost_settings<'a>(environment: &Environment, stored: &dyn Fn(&str) -> &'a str) -> Vec<String> {
+    let settings = [
+        (stored("trends") == "false", "the setting trends is off, but Gaggle always has trends"),
+        (stored("hide_followers_count") == "true", "hide_followers_count ends"),
+        (
+            !stored("outgoing_spoilers").is_empty(),
+            "outgoing_spoilers ends, so other servers get posts without that warning",
+        ),
+        (
+            environment.get("ALTERNATE_DOMAINS").is_some(),
+            "ALTERNATE_DOMAINS ends, so no handle at those domains is found",
+        ),
+    ];
+    let lost = settings.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason.to_owned());
+    lost.chain(environment.issuer().map(|issuer| records::sso_advice(issuer, &environment.url))).collect()
 }

@@ -48,7 +48,17 @@ pub(super) fn tables(environment: &Rc<Environment>, schema: &Schema) -> Vec<Tabl
     let allowed = format!("{} AND t.domain NOT IN (SELECT domain FROM domain_blocks)", environment.is_allow_list());
 
     vec![
-        Table::new("emoji", "custom_emojis", emoji).only("t.domain IS NULL"),
+        Table::new("emoji", "custom_emojis", emoji).only("t.domain IS NULL").with(
+            "category",
+            "category_id",
+            "custom_emoji_categories",
+            "id",
+        ),
+        Table::omitted("banned hashtags", "tags", "Gaggle cannot ban a hashtag").only("NOT t.usable OR NOT t.listable"),
+        Table::new("relays", "relays", |row| {
+            Ok(vec![records::relay(row.required("inbox_url")?, row.text("inbox_url"))])
+        })
+        .only("t.state = 2"),
         Table::new("site texts", "settings", text).only(&format!("t.var IN ({names})")),
         Table::new("site texts", "settings", |row| Ok(vec![Item::Contact(row.required("account_id")?)]))
             .selected_by(contact),
@@ -88,18 +98,29 @@ fn sanctioned() -> Table {
         is_own("suspended_at"),
         is_own("silenced_at"),
     );
-    Table::new("sanctions", "accounts", sanctions).only(&condition).with("user", "id", "users", "account_id")
+    Table::new("sanctions", "accounts", sanctions).only(&condition).with("user", "id", "users", "account_id").with(
+        "deletion_request",
+        "id",
+        "account_deletion_requests",
+        "account_id",
+    )
 }
 
 fn sanctions(row: &Row) -> Converted {
     let id = row.required("id")?;
     let account = || Target::Account(id.clone());
     let user = row.first("user");
-    if !row.has("domain") && (row.has("requested_deletion_at") || (user.is_none() && !row.has("suspended_at"))) {
+    // Each suspension requests a deletion, and that request goes once the data is purged.
+    let is_purged =
+        row.has("suspended_at") && row.json("deletion_request") == serde_json::json!([]) && !row.has("domain");
+    if !row.has("domain")
+        && (row.has("requested_deletion_at") || (user.is_none() && (is_purged || !row.has("suspended_at"))))
+    {
         // Its user has deleted it.
         return Ok(vec![Act::of(&id, Collection::Suspend, account()).into()]);
     }
 
+    let is_purged_by_staff = is_purged && user.as_ref().is_some_and(|user| user.flag("disabled"));
     let sanctions = [
         (Collection::Suspend, row.has("suspended_at")),
         (Collection::Silence, row.has("silenced_at")),
@@ -107,6 +128,7 @@ fn sanctions(row: &Row) -> Converted {
     ];
     let imposed = sanctions.into_iter().filter(|(_, is_on)| *is_on);
     let mut items = Vec::from_iter(imposed.map(|(collection, _)| Act::of_staff(collection, account()).into()));
+    items.extend(is_purged_by_staff.then(|| Act::of(&id, Collection::Suspend, account()).into()));
     if row.has("sensitized_at") {
         items.push(Item::Narrowed("its new posts are no longer marked as sensitive".to_owned()));
     }
@@ -125,7 +147,18 @@ pub(super) fn setting(row: &Row) -> String {
 }
 
 fn text(row: &Row) -> Converted {
-    Ok(records::site_text(row.choice("var", &TEXTS)?, &setting(row)))
+    let name = row.choice("var", &TEXTS)?;
+    let text = setting(row);
+    Ok(records::site_text(name, &if matches!(name, "about" | "privacy_policy") { without_html(&text) } else { text }))
+}
+
+/// Markdown in which each paragraph with HTML is converted, because Gaggle would show its tags.
+fn without_html(markdown: &str) -> String {
+    let convert = |paragraph: &str| match paragraph.contains("</") || paragraph.contains("<br") {
+        true => gaggle_archive::to_source(paragraph).0,
+        false => paragraph.to_owned(),
+    };
+    Vec::from_iter(markdown.replace("\r\n", "\n").split("\n\n").map(convert)).join("\n\n")
 }
 
 fn emoji(row: &Row) -> Converted {
@@ -182,8 +215,14 @@ fn invite(row: &Row) -> Converted {
 }
 
 fn report(row: &Row) -> Converted {
-    let categories =
-        [("0", Category::Other), ("1000", Category::Spam), ("1500", Category::Legal), ("2000", Category::Violation)];
+    // The last is Hometown's "I don't like it".
+    let categories = [
+        ("0", Category::Other),
+        ("1000", Category::Spam),
+        ("1500", Category::Legal),
+        ("2000", Category::Violation),
+        ("3000", Category::Other),
+    ];
     let report = Item::Report(Report {
         by: row.required("account_id")?,
         about: row.required("target_account_id")?,

@@ -9,6 +9,7 @@ use super::begin;
 use super::planning::{FILES_IN_FLIGHT, Outlet, Planner};
 use super::survey::MediaCheck;
 use crate::items::{File, OldId};
+use crate::journal::Journal;
 use crate::media::{Found, Media};
 use crate::report::{Report, Tally};
 use crate::source::table::Source;
@@ -25,7 +26,7 @@ use gaggle_ops::reporter::Reporter;
 const STORE_BYTES_PER_WRITE: u64 = 400;
 const STORE_BYTES_PER_BYTE: u64 = 3;
 /// What a write takes in the command's journal and temporary files, in the same way.
-const WORK_BYTES_PER_WRITE: u64 = 200;
+const WORK_BYTES_PER_WRITE: u64 = 400;
 const WORK_BYTES_PER_BYTE: u64 = 3;
 
 /// What a takeover would do.
@@ -84,6 +85,10 @@ impl Outlet for Estimator<'_> {
             self.estimate.work_bytes += WORK_BYTES_PER_WRITE + WORK_BYTES_PER_BYTE * bytes;
         }
         Ok(Some(plan))
+    }
+
+    fn journal(&mut self) -> Option<&mut Journal> {
+        None
     }
 }
 

@@ -29,6 +29,8 @@ pub struct Changes {
     /// The writes of earlier passes that it has erased.
     pub erased: u64,
     pub files: u64,
+    /// The rows that it has not planned, because their memos held.
+    pub unchanged: u64,
 }
 
 pub(super) struct Delivery<'a> {
@@ -41,6 +43,8 @@ pub(super) struct Delivery<'a> {
     pub(super) changes: Changes,
     /// The paths of the files that cannot be read, unless an earlier pass has listed them.
     pub(super) missing: BTreeSet<String>,
+    /// Whether a later pass is expected, which has a use for memos.
+    pub(super) is_ahead: bool,
 }
 
 impl Outlet for Delivery<'_> {
@@ -85,7 +89,14 @@ impl Outlet for Delivery<'_> {
 
     fn take(&mut self, stage: u8, plan: Plan) -> Result<Option<Plan>, Error> {
         let pending = self.compare(plan)?;
-        if pending.missing.is_empty() { Ok(Some(pending.plan)) } else { self.queue.add(stage, &pending).map(|()| None) }
+        if !pending.missing.is_empty() {
+            return self.queue.add(stage, &pending).map(|()| None);
+        }
+        self.remember(&pending.plan).map(|()| Some(pending.plan))
+    }
+
+    fn journal(&mut self) -> Option<&mut Journal> {
+        Some(&mut self.journal)
     }
 }
 
@@ -133,25 +144,25 @@ struct Sent {
 
 impl<'a> Delivery<'a> {
     /// Finds the writes of a plan that the cluster lacks, and keeps the others.
-    pub(super) fn compare(&mut self, plan: Plan) -> Result<Pending, Error> {
+    pub(super) fn compare(&mut self, mut plan: Plan) -> Result<Pending, Error> {
         let mut missing = Vec::new();
         for (index, write) in plan.writes.iter().enumerate() {
-            if !self.journal.keep(write)? {
-                missing.push(index);
+            match self.journal.keep(write)? {
+                Some(number) => Plan::note_write(&mut plan.memo, Some(number)),
+                None => missing.push(index),
             }
         }
         Ok(Pending { plan, missing })
     }
 
+    /// Remembers a plan whose writes are all in the journal.
+    fn remember(&self, plan: &Plan) -> Result<(), Error> {
+        plan.memo.iter().filter(|_| self.is_ahead).try_for_each(|(key, memo)| self.journal.remember(key, memo))
+    }
+
     /// Erases what a round has not kept, once it has planned all its rows.
     pub(super) async fn erase_stale(&mut self, round: Round) -> Result<(), Error> {
-        let mut position = Some(Vec::new());
-        while let Some(after) = position {
-            position = self.journal.find_stale(round, &after)?;
-            // The session's connection runs on this thread too.
-            tokio::task::yield_now().await;
-        }
-
+        self.journal.find_stale(round).await?;
         let mut stale = self.journal.stale(BATCH_REQUESTS_MAX)?;
         if !stale.is_empty() {
             self.cluster.hear_all_hosts().await?;
@@ -200,10 +211,18 @@ impl<'a> Delivery<'a> {
     /// Records plans in the journal. The future sends them.
     fn begin(
         &mut self,
-        plans: Vec<Pending>,
+        mut plans: Vec<Pending>,
         round: Round,
     ) -> Result<impl Future<Output = Result<Sent, Error>> + use<'a>, Error> {
-        let last = self.journal.record(plans.iter().flat_map(Pending::writes), round)?;
+        for pending in &mut plans {
+            let mut memo = pending.plan.memo.take();
+            for write in pending.writes() {
+                Plan::note_write(&mut memo, self.journal.record(write, round)?);
+            }
+            pending.plan.memo = memo;
+            self.remember(&pending.plan)?;
+        }
+        let last = self.journal.save_recorded()?;
         let cluster = self.cluster;
         Ok(async move {
             let requests = Vec::from_iter(plans.iter().flat_map(Pending::writes).flat_map(Write::requests));

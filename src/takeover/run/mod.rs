@@ -2,11 +2,11 @@
 //!
 //! 1. Before the first pass, the whole source is converted without a write, so that an unknown value stops the run in time.
 //! 2. The site's identity becomes that of the former server, marked as unfinished. Gateways then serve nothing and run no job.
-//! 3. Every row is planned, and compared with the journal. New files are copied meanwhile.
+//! 3. Every row that may have changed is planned, and compared with the journal. New files are copied meanwhile.
 //! 4. The writes of changed and vanished rows are erased, and then the missing ones are sent. Steps 3 and 4 are repeated for the
 //!    few tables that need the timestamps of posts.
-//! 5. A pass ahead lets the staff read the copy. The last pass marks the jobs that its writes would cause as done, and the
-//!    identity as finished. A repeat then writes nothing.
+//! 5. A pass ahead lets the staff read the copy. The last pass tells members what they have lost. It marks the jobs that its
+//!    writes would cause as done, and the identity as finished. A repeat then writes nothing.
 //!
 //! An interrupted pass needs no rule of its own: it has left an earlier state, which the next pass brings up to date.
 
@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 pub use self::check::{Estimate, check};
 pub use self::delivery::Changes;
 use self::delivery::{Delivery, Verdict};
-use self::planning::{Planner, stages};
+use self::planning::{Outlet as _, Planner, stages};
 use crate::cluster::Cluster;
 use crate::journal::{Journal, Round};
 use crate::media::Media;
@@ -106,6 +106,7 @@ impl Takeover<'_> {
         let mut journal = Journal::open(self.journal)?;
         begin::check_journal(&journal, self.journal, earlier.as_ref())?;
         begin::check_entries(client, &journal).await?;
+        journal.load_trusted().await?;
         if earlier.is_none() {
             survey::read(source, media, reporter).await?;
         }
@@ -123,6 +124,7 @@ impl Takeover<'_> {
             queue: Queue::new()?,
             changes: Changes::default(),
             missing: BTreeSet::new(),
+            is_ahead: self.pass == Pass::Ahead,
         };
         let planner = Planner::new(source, reporter, begin::writer(&source.site, takeover.began), report);
 
@@ -159,12 +161,16 @@ impl Takeover<'_> {
         delivery.erase_stale(Round::AfterPosts).await?;
         self.send_queue(&mut delivery, &mut planner.report, Round::AfterPosts).await?;
         planner.report_rest().await?;
+        if self.pass == Pass::Last {
+            notify(&planner, &mut delivery).await?;
+        }
         let tallies = planner.report.finish()?;
 
-        let changes = delivery.changes;
+        let changes = Changes { unchanged: planner.unchanged, ..delivery.changes };
         let mut links = Vec::new();
         match self.pass {
             Pass::Ahead => {
+                delivery.journal.save_memos().await?;
                 delivery.missing.iter().try_for_each(|path| delivery.journal.add_missing(path))?;
                 links = begin::open_to_staff(&mut delivery, site, takeover, &planner.writer).await?;
             }
@@ -200,10 +206,22 @@ impl Takeover<'_> {
             }
             done += 1;
             match verdict {
-                Ok(narrowings) => report.taken(what, &plan.row, &narrowings),
-                Err(reason) => report.omitted(what, &plan.row, 1, &reason),
+                Ok(narrowings) => report.taken(what, plan.subject(), &narrowings),
+                Err(reason) => report.omitted(what, plan.subject(), 1, &reason),
             }
         };
         delivery.send_queue(round, report).await
     }
+}
+
+/// Tells each member of the exceptions that concern it. These notifications are later than its marker, and so unread.
+async fn notify(planner: &Planner<'_>, delivery: &mut Delivery<'_>) -> Result<(), Error> {
+    let now = delivery.now();
+    for plan in planner.report.summaries().filter_map(|(account, text)| planner.writer.notice(account, text, now)) {
+        delivery.take(0, plan)?;
+    }
+    let check = |_, plan: &Plan, verdict: Verdict| {
+        verdict.map(drop).map_err(|reason| Error::failed(format!("the cluster has rejected {}: {reason}", plan.row)))
+    };
+    delivery.send_queue(Round::AfterPosts, check).await
 }

@@ -1,8 +1,8 @@
 //! Reads a whole source before the first pass writes anything.
 
 use super::planning::items_of;
-use crate::items::Needs;
 use crate::media::Media;
+use crate::needs::Needs;
 use crate::source::table::Source;
 use gaggle_ops::error::Error;
 use gaggle_ops::reporter::Reporter;
@@ -42,7 +42,7 @@ pub(super) async fn read(source: &Source, media: &Media, reporter: &dyn Reporter
     let mut count = 0;
     let mut check = MediaCheck::default();
     for table in source.tables() {
-        let mut cursor = source.database.cursor(&table.sql).await?;
+        let mut cursor = source.database.cursor(&table.sql()).await?;
         loop {
             reporter.progress(&format!("checked {count} rows: {}", table.what));
             let rows = source.complete(table, cursor.page().await?).await?;
@@ -53,9 +53,7 @@ pub(super) async fn read(source: &Source, media: &Media, reporter: &dyn Reporter
 
             for row in rows {
                 let items = items_of(table, &row)?.unwrap_or_default();
-                let mut needs = Needs::default();
-                items.iter().for_each(|item| needs.add(item));
-                for file in needs.files {
+                for file in Needs::of(&items).files {
                     if !check.has_a_file {
                         check.note(&file.path, &media.size(&file.path).await?);
                     }

@@ -76,6 +76,10 @@ impl Database {
         Ok((Self::Postgres(client, reading), warning.or(connector.warning())))
     }
 
+    pub(crate) fn is_postgres(&self) -> bool {
+        matches!(self, Self::Postgres(..))
+    }
+
     /// The result of a query that has few rows.
     pub(crate) async fn rows(&self, sql: &str) -> Result<Vec<Row>, Error> {
         match self {
@@ -111,15 +115,15 @@ impl Database {
         }
     }
 
-    /// Each column, as `table_name` and `column_name`.
+    /// Each column, as `table_name`, `column_name` and `is_array`. A virtual table may need a module that only its server has.
     pub(crate) async fn columns(&self) -> Result<Vec<Row>, Error> {
         let sql = match self {
             Self::Sqlite(_) => {
                 "SELECT t.name AS table_name, c.name AS column_name
-                 FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table'"
+                 FROM (SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0) t, pragma_table_info(t.name) c"
             }
             Self::Postgres(..) => {
-                "SELECT t.relname AS table_name, c.attname AS column_name
+                "SELECT t.relname AS table_name, c.attname AS column_name, format_type(c.atttypid, NULL) LIKE '%[]' AS is_array
                  FROM pg_class t JOIN pg_attribute c ON c.attrelid = t.oid AND c.attnum > 0 AND NOT c.attisdropped
                  WHERE t.relkind IN ('r', 'p') AND t.relnamespace = current_schema()::regnamespace"
             }

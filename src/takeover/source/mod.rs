@@ -1,5 +1,6 @@
 //! A former server's database, read as pages of rows.
 
+pub(crate) mod checksums;
 pub(crate) mod database;
 pub(crate) mod names;
 pub(crate) mod row;

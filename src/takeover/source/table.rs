@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value as Json;
 
 use super::database::Database;
-use super::row::{Converted, Row};
+use super::row::{Converted, Fault, Row};
 use super::schema::Schema;
 use crate::items::Site;
 use gaggle_ops::error::Error;
@@ -29,9 +29,17 @@ pub(crate) struct Table {
     pub(crate) what: &'static str,
     /// The table in which an operator finds them. If the database lacks it, there are none.
     pub(crate) name: &'static str,
-    pub(crate) sql: String,
+    columns: String,
+    /// What a row `t` must meet.
+    condition: String,
+    /// A query that replaces those two.
+    query: Option<String>,
     pub(crate) turn: Turn,
-    parts: Vec<Part>,
+    /// Whether a later pass skips the rows whose [checksums](super::checksums) are as before.
+    pub(crate) is_tracked: bool,
+    /// The column with the account that is told if a row is narrowed or omitted.
+    pub(crate) owner: Option<&'static str>,
+    pub(super) parts: Vec<Part>,
     pub(crate) convert: Box<dyn Fn(&Row) -> Converted>,
 }
 
@@ -48,20 +56,70 @@ pub(crate) enum Turn {
 /// The rows that belong to each row of a table. They are added to it as an array.
 pub(crate) struct Part {
     /// The column that gets them.
-    name: &'static str,
+    pub(super) name: &'static str,
     /// The [ids](Row::ids) that select them.
-    from: &'static str,
+    pub(super) from: &'static str,
     /// The table that they come from.
-    table: &'static str,
+    pub(super) table: &'static str,
     /// Selects the rows for `{ids}`, each with one of those as its `link`.
-    sql: String,
+    pub(super) sql: String,
+}
+
+impl Part {
+    /// The earlier part that has its ids, if the row itself does not, and their column.
+    pub(super) fn start(&self) -> (Option<&'static str>, &'static str) {
+        self.from.split_once('.').map_or((None, self.from), |(part, column)| (Some(part), column))
+    }
 }
 
 impl Table {
     /// All rows of a table.
     pub(crate) fn new(what: &'static str, name: &'static str, convert: impl Fn(&Row) -> Converted + 'static) -> Self {
-        let sql = format!("SELECT * FROM {name} ORDER BY id");
-        Self { what, name, sql, turn: Turn::InOrder, parts: Vec::new(), convert: Box::new(convert) }
+        Self {
+            what,
+            name,
+            columns: "t.*".to_owned(),
+            condition: "true".to_owned(),
+            query: None,
+            turn: Turn::InOrder,
+            is_tracked: false,
+            owner: None,
+            parts: Vec::new(),
+            convert: Box::new(convert),
+        }
+    }
+
+    /// A table of which no row can be taken.
+    pub(crate) fn omitted(what: &'static str, name: &'static str, reason: &'static str) -> Self {
+        Self::new(what, name, move |_| Fault::omitted(reason))
+    }
+
+    /// The query for its rows, in their order.
+    pub(crate) fn sql(&self) -> String {
+        self.query.clone().unwrap_or_else(|| format!("{} ORDER BY t.id", self.unordered()))
+    }
+
+    /// The same in any order, for a table without a query of its own.
+    pub(super) fn unordered(&self) -> String {
+        self.rows_where(&self.condition)
+    }
+
+    pub(super) fn rows_where(&self, condition: &str) -> String {
+        format!("SELECT {} FROM {} t WHERE {condition}", self.columns, self.name)
+    }
+
+    /// Tracks a table that may be large. It must have no query of its own, and its turn must be [`Turn::InOrder`].
+    pub(crate) fn tracked(self) -> Self {
+        Self { is_tracked: true, ..self }
+    }
+
+    pub(crate) fn owned_by(self, column: &'static str) -> Self {
+        Self { owner: Some(column), ..self }
+    }
+
+    /// With other expressions than all columns of `t`.
+    pub(crate) fn selecting(self, columns: String) -> Self {
+        Self { columns, ..self }
     }
 
     pub(crate) fn written(self, turn: Turn) -> Self {
@@ -70,13 +128,12 @@ impl Table {
 
     /// Only the rows `t` that meet a condition.
     pub(crate) fn only(self, condition: &str) -> Self {
-        let sql = format!("SELECT t.* FROM {} t WHERE {condition} ORDER BY t.id", self.name);
-        Self { sql, ..self }
+        Self { condition: condition.to_owned(), ..self }
     }
 
     /// The rows of another query.
     pub(crate) fn selected_by(self, sql: impl Into<String>) -> Self {
-        Self { sql: sql.into(), ..self }
+        Self { query: Some(sql.into()), ..self }
     }
 
     /// Adds the rows of a table whose column `link` is among a row's ids `from`.
@@ -97,7 +154,7 @@ impl Table {
 }
 
 /// A query with these ids. What cannot be an id is left out.
-fn for_ids<'a>(sql: &str, ids: impl IntoIterator<Item = &'a str>) -> Option<String> {
+pub(super) fn for_ids<'a>(sql: &str, ids: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let is_id = |id: &&str| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
     let quoted = BTreeSet::from_iter(ids.into_iter().filter(is_id).map(|id| format!("'{id}'")));
     (!quoted.is_empty()).then(|| sql.replace("{ids}", &Vec::from_iter(quoted).join(",")))
@@ -114,7 +171,8 @@ impl Source {
         for part in table.parts.iter().filter(|part| self.schema.has(part.table)) {
             let ids = Vec::from_iter(rows.iter().map(|row| row.ids(part.from)));
             let mut found = BTreeMap::<String, Vec<Json>>::new();
-            if let Some(sql) = for_ids(&part.sql, ids.iter().flatten().map(String::as_str)) {
+            if let Some(sql) = for_ids(&self.with_checksum(table, &part.sql), ids.iter().flatten().map(String::as_str))
+            {
                 for row in self.database.rows(&sql).await? {
                     found.entry(row.string("link")).or_default().push(row.0.into());
                 }
@@ -126,11 +184,5 @@ impl Source {
             }
         }
         Ok(rows)
-    }
-
-    /// The rows of those of some accounts that are remote.
-    pub(crate) async fn remote_accounts(&self, ids: impl IntoIterator<Item = &str>) -> Result<Vec<Row>, Error> {
-        let Some(sql) = for_ids(&self.remote_accounts.sql, ids) else { return Ok(Vec::new()) };
-        self.complete(&self.remote_accounts, self.database.rows(&sql).await?).await
     }
 }

@@ -3,19 +3,20 @@
 use serde_json::Value as Json;
 
 use super::plan::{Plan, name_of};
-use super::state::{Skip, Writer};
+use super::state::{Effect, Skip, Writer};
 use super::text::{fit, fit_line};
 use crate::items::{Member, Profile};
 use gaggle_base::id::{PublicKey, UserId, UserName};
 use gaggle_base::limits;
-use gaggle_base::time::Wall;
+use gaggle_base::time::{DAY, Wall, micros};
 use gaggle_client::v2::access::{EmailAddress, SignUp};
 use gaggle_client::v2::admin_model::Text;
 use gaggle_client::v2::former::{Alias, FormerKey, former_key, is_bcrypt};
 use gaggle_client::v2::remote::{Body, RemoteActor, remote_key};
-use gaggle_client::v2::{Collection, Operation, Preferences, ProfileExtras, RecordKey, Value, key_of, tagged};
+use gaggle_client::v2::{Collection, Operation, Preferences, ProfileExtras, RecordKey, Value, key_of, sso, tagged};
 use gaggle_federation::Document;
 use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_protocol::model::users::auto_delete::Policy;
 use gaggle_web::federation::accounts;
 use gaggle_web::ids;
 
@@ -39,6 +40,21 @@ fn password(plan: &mut Plan, key: PublicKey, member: &Member) {
     if let Some(hash) = hash {
         plan.set(Some(key), (Collection::Password, RecordKey::Own), Value::Text(hash), Some(member.created));
     }
+}
+
+/// Ties an account to its user at the provider for single sign-on. The site has no token of that user until the next login.
+fn link(plan: &mut Plan, user: UserId, identity: UserId) {
+    let member = sso::Member {
+        identity,
+        client: UserId::NOBODY,
+        linked: None,
+        refresh_token: None,
+        checked: Wall(0),
+        standing: sso::Standing::Belongs,
+        confirmed: None,
+    };
+    plan.set(None, (Collection::SsoMember, RecordKey::Id(user)), Value::of(&member), None);
+    plan.set(None, (Collection::SsoAccount, RecordKey::Id(identity)), Value::of(&user), None);
 }
 
 fn profile(plan: &mut Plan, key: PublicKey, profile: &Profile) {
@@ -76,7 +92,7 @@ impl Writer {
             plan.set(None, (Collection::SignUp, RecordKey::Id(user)), Value::of(&sign_up), Some(*created));
         } else {
             plan.push(Some(key), plan.id("register"), Operation::register(name), Some(*created));
-            self.add_account(&account.id, key).is_locked = member.is_locked;
+            self.add_account(&account.id, key, member.is_locked, &[]);
             self.members.insert(user, (key, account.name.clone()));
         }
         if member.is_locked && member.application.is_none() {
@@ -103,6 +119,7 @@ impl Writer {
             let address = Value::of(&EmailAddress { address, confirmation: None });
             plan.set(Some(key), (Collection::EmailAddress, RecordKey::Own), address, Some(*created));
         }
+        login.identity.into_iter().for_each(|identity| link(plan, user, identity));
         // Nobody has the first key, so no list of devices should show it.
         plan.push(Some(key), plan.id("first key"), Operation::revoke_device(user), None);
         profile(plan, key, &member.profile);
@@ -148,9 +165,16 @@ impl Writer {
             }
         }
         plan.alias(Alias::Account, id, &ids::short(user));
-        self.add_account(id, key).is_locked = true;
         let actor = RemoteActor { keys: Vec::new(), profile: Body::default(), ..draft.actor };
-        self.actors.insert(user, (key, tagged::encode(&actor).into()));
+        self.cause(Effect::Remote(id.to_owned(), key, tagged::encode(&actor)));
+        Ok(())
+    }
+
+    /// The policy deletes nothing on its first day, so that its member can check it.
+    pub(super) fn auto_delete(&self, plan: &mut Plan, by: &str, policy: &Policy) -> Result<(), Skip> {
+        let saved = self.batch.now;
+        let policy = Policy { saved, ..policy.clone() }.delayed(Wall(saved.0 + micros(DAY)));
+        plan.set_own(self.account(by)?.key, Collection::AutoDelete, Value::of(&policy));
         Ok(())
     }
 

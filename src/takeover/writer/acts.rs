@@ -1,7 +1,7 @@
 //! Plans what accounts have done to posts and to each other.
 
 use super::plan::Plan;
-use super::state::{Skip, Writer};
+use super::state::{Effect, Skip, Writer, limit_of};
 use super::text::fit;
 use crate::items::{Act, Follow, Report, Target};
 use gaggle_base::id::{Hashtag, PublicKey, UserId};
@@ -55,21 +55,13 @@ impl Writer {
 
     /// Counts an account's follow, block or mute. The cluster would reject one beyond its limit, which a check must list too.
     pub(super) fn count(&mut self, by: Option<&str>, collection: Collection) -> Result<(), Skip> {
-        let limits = [
-            (Collection::Follow, "follows", limits::FOLLOWS_MAX),
-            (Collection::Block, "blocks", limits::SUBJECTS_MAX),
-            (Collection::Mute, "mutes", limits::SUBJECTS_MAX),
-        ];
-        let limit = limits.into_iter().find(|(limited, ..)| *limited == collection);
-        let Some((by, (_, what, max))) = by.zip(limit) else { return Ok(()) };
+        let Some((by, (max, what))) = by.zip(limit_of(collection)) else { return Ok(()) };
         let user = self.account(by)?.user;
-        let count = self.counts.entry((user, collection)).or_default();
-        *count += 1;
-        if *count > max {
-            Err(Skip::Omitted(format!("the account {by} has {max} older {what}, which is the limit")))
-        } else {
-            Ok(())
+        if !self.has_room(user, collection) {
+            return Err(Skip::Omitted(format!("the account {by} has {max} older {what}, which is the limit")));
         }
+        self.cause(Effect::Count(user, collection));
+        Ok(())
     }
 
     pub(super) fn follow(&self, plan: &mut Plan, follow: &Follow) -> Result<(), Skip> {

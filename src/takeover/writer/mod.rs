@@ -11,5 +11,6 @@ pub(crate) mod plan;
 mod posts;
 mod reading;
 mod remote_posts;
+mod staff;
 pub(crate) mod state;
 mod text;

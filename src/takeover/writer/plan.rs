@@ -2,6 +2,9 @@
 
 use minicbor::{Decode, Encode};
 
+use crate::items::OldId;
+use crate::memo::{Key, Memo};
+use crate::report::Subject;
 use gaggle_base::id::{PublicKey, RequestId, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::former::Alias;
@@ -41,6 +44,12 @@ pub(crate) struct Plan {
     /// Whether the cluster must have the earlier rows of its table first.
     #[n(4)]
     pub(crate) is_ordered: bool,
+    /// The account that is told if the row is narrowed or omitted.
+    #[n(5)]
+    pub(crate) owner: Option<OldId>,
+    /// What a later pass may use instead of this plan. It has the numbers of those writes that are in the journal so far.
+    #[n(6)]
+    pub(crate) memo: Option<(Key, Memo)>,
 }
 
 impl Write {
@@ -61,13 +70,26 @@ pub(super) fn name_of(user: UserId) -> String {
 
 impl Plan {
     pub(crate) fn new(row: String, now: Wall) -> Self {
-        Self { row, writes: Vec::new(), narrowings: Vec::new(), now, is_ordered: false }
+        Self { row, writes: Vec::new(), narrowings: Vec::new(), now, is_ordered: false, owner: None, memo: None }
+    }
+
+    /// Its row as the report names it.
+    pub(crate) fn subject(&self) -> Subject<'_> {
+        (&self.row, self.owner.as_deref())
     }
 
     pub(super) fn narrow(&mut self, reason: impl Into<String>) {
         let reason = reason.into();
         if !self.narrowings.contains(&reason) {
             self.narrowings.push(reason);
+        }
+    }
+
+    /// Adds the number of a write to its memo. Without a number, no memo can stand for the plan.
+    pub(crate) fn note_write(memo: &mut Option<(Key, Memo)>, number: Option<usize>) {
+        match memo.as_mut().zip(number) {
+            Some(((_, memo), number)) => memo.writes.push(number),
+            None => *memo = None,
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::media::alias_files;
 use super::plan::{Plan, name_of};
 use super::remote_posts;
-use super::state::{Account, Attention, KnownPoll, KnownPost, Relations, Skip, Writer};
+use super::state::{Account, Effect, KnownPoll, KnownPost, Relations, Skip, Writer};
 use super::text::{fit, fit_line};
 use crate::items::{self, Post, Version};
 use gaggle_base::id::{PostText, UserId};
@@ -14,11 +14,12 @@ use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::text::{Format, NO_TEXT, TextLimit};
 use gaggle_client::v2::consent::Stamps;
 use gaggle_client::v2::former::{Alias, former_post};
-use gaggle_client::v2::remote::ENDLESS_POLL_SECONDS;
+use gaggle_client::v2::remote::{ENDLESS_POLL_SECONDS, RemoteTally};
 use gaggle_client::v2::{
-    Attachment, Change, Collection, ConversationId, NewPost, Operation, Poll, PostId, Presentation, RecordKey,
-    Revision, Value, Visibility, key_of,
+    Attachment, Change, Collection, NewPost, Operation, Poll, PostId, Presentation, RecordKey, Revision, Value,
+    Visibility, key_of,
 };
+use gaggle_protocol::model::activity_id;
 use gaggle_protocol::model::job::ScheduledPost;
 use gaggle_protocol::model::posts::app::PostApp;
 use gaggle_web::ids;
@@ -54,6 +55,16 @@ fn poll_of(poll: &items::Poll, created: Wall) -> Poll {
         seconds: seconds.unwrap_or(ENDLESS_POLL_SECONDS),
         multiple: poll.is_multiple,
         hide_totals: poll.hides_totals == Some(true),
+    }
+}
+
+/// Stores the result of a local poll that has ended. The former server may have deleted votes that it has counted.
+fn keep_result(plan: &mut Plan, by: Account, post: &PostId, poll: &items::Poll) {
+    let counts = Vec::from_iter(poll.options.iter().map(|(_, votes)| *votes));
+    let votes = counts.iter().fold(0, |sum, count| count.saturating_add(sum));
+    if votes > 0 {
+        let tally = RemoteTally { counts, voters: poll.voters.unwrap_or(votes), ends: None };
+        plan.set(Some(by.key), (Collection::RemoteTally, RecordKey::Post(post.clone())), Value::of(&tally), None);
     }
 }
 
@@ -147,6 +158,7 @@ impl Writer {
             poll,
             quote: with.quote.clone(),
             quote_policy: post.quote_policy,
+            reply_policy: post.reply_policy,
             app: post.app.as_ref().map(|(name, website)| Box::new(PostApp::new(name, website.as_deref()))),
             is_markdown: first.is_markdown.filter(|is_markdown| *is_markdown),
             members_only: post.is_local_only.then_some(true),
@@ -216,6 +228,9 @@ impl Writer {
             self.polls.insert(key, KnownPoll { fingerprint: poll.fingerprint(), ends });
             if post.remote.is_none() {
                 self.end_poll(plan, by.key, id.clone(), ends);
+                if let Some(result) = post.poll.as_ref().filter(|_| ends.is_some_and(|ends| ends == plan.past(ends))) {
+                    keep_result(plan, by, &id, result);
+                }
             }
         }
         if let Some((quoted, stamp)) =
@@ -224,10 +239,19 @@ impl Writer {
             self.stamp(plan, &id, quoted.author, stamp);
         }
         if post.visibility == Visibility::Direct {
-            self.add_message(key, with.recipients.iter().copied().chain([by.user]).collect());
+            self.cause(Effect::Message(key, with.recipients.iter().copied().chain([by.user]).collect()));
         }
 
-        self.add_post(post, &id, by, &with);
+        let is_narrow = post.visibility.is_restricted() || post.is_local_only || with.has_narrow_target;
+        let uri = activity_id::parse(&id.request).map(|(_, uri)| uri);
+        self.cause(Effect::Post {
+            key,
+            by: post.by.clone(),
+            date: with.date,
+            visibility: post.visibility,
+            is_narrow,
+            uri,
+        });
         Ok(())
     }
 
@@ -245,14 +269,6 @@ impl Writer {
         } else if let Some(path) = uri.strip_prefix(&self.base) {
             plan.alias(Alias::Stamp, &quote.slug(), uri);
             plan.alias(Alias::Path, path, &format!("/ap/{approver}/quotes/{}", quote.slug()));
-        }
-    }
-
-    fn add_message(&mut self, key: UserId, participants: Vec<UserId>) {
-        let conversation = ConversationId::of(participants.iter().copied());
-        self.messages.insert(key, conversation);
-        for user in participants.into_iter().filter(|user| self.members.contains_key(user)) {
-            self.conversations.entry(user).or_default().insert(conversation, Attention::Removed);
         }
     }
 

@@ -2,14 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::items::{OldId, Post};
+use minicbor::{Decode, Encode};
+
+use crate::items::{File, OldId};
+use crate::journal::digest;
+use crate::memo::Memo;
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::former::former_post;
 use gaggle_client::v2::remote::RemoteActor;
 use gaggle_client::v2::{Collection, ConversationId, FileRef, PostId, Visibility, key_of, tagged};
-use gaggle_protocol::model::activity_id::{self, Purpose};
+use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_web::push::Keys;
 
 /// Why a row gets no plan.
@@ -33,6 +38,8 @@ pub(super) struct Account {
     /// Its index in [`Writer::users`].
     number: u32,
     pub(super) is_locked: bool,
+    /// The hash of all that a plan can learn of it.
+    digest: i64,
 }
 
 /// A post that has been planned. The writer keeps one of these for each, so it is small.
@@ -44,6 +51,47 @@ pub(super) struct KnownPost {
     pub(super) visibility: Visibility,
     /// Whether it may be hidden from somebody, so that the cluster needs it to admit a reply or a quote.
     pub(super) is_narrow: bool,
+}
+
+/// What the plan of a tracked row adds to the writer's knowledge. A memo repeats it.
+#[derive(Encode, Decode)]
+pub(crate) enum Effect {
+    /// A remote account, with its first key and its entry in [`Writer::actors`].
+    #[n(0)]
+    Remote(#[n(0)] OldId, #[n(1)] PublicKey, #[cbor(n(2), with = "minicbor::bytes")] Vec<u8>),
+    #[n(1)]
+    Post {
+        /// The hash of its old id.
+        #[n(0)]
+        key: UserId,
+        #[n(1)]
+        by: OldId,
+        #[n(2)]
+        date: Wall,
+        #[n(3)]
+        visibility: Visibility,
+        #[n(4)]
+        is_narrow: bool,
+        /// The hash of its URI, if it is remote.
+        #[n(5)]
+        uri: Option<UserId>,
+    },
+    /// The hash of the old id of a direct post, and its participants.
+    #[n(2)]
+    Message(#[n(0)] UserId, #[n(1)] Vec<UserId>),
+    /// An account has one more follow, block or mute.
+    #[n(3)]
+    Count(#[n(0)] UserId, #[n(1)] Collection),
+}
+
+/// The most records of a collection that the cluster admits for one account, and what they are called.
+pub(super) fn limit_of(collection: Collection) -> Option<(usize, &'static str)> {
+    let limits = [
+        (Collection::Follow, (limits::FOLLOWS_MAX, "follows")),
+        (Collection::Block, (limits::SUBJECTS_MAX, "blocks")),
+        (Collection::Mute, (limits::SUBJECTS_MAX, "mutes")),
+    ];
+    limits.into_iter().find(|(limited, _)| *limited == collection).map(|(_, limit)| limit)
 }
 
 /// What a post refers to, as far as that was taken, and the date at which it is listed.
@@ -91,6 +139,11 @@ impl Batch {
     ) -> Self {
         Self { files, timestamps, now }
     }
+
+    /// Whether the cluster has these files.
+    pub(crate) fn has_all(&self, files: &[&File]) -> bool {
+        files.iter().all(|file| self.files.get(&file.path).is_some_and(Result::is_ok))
+    }
 }
 
 #[derive(Default)]
@@ -107,13 +160,17 @@ pub(crate) struct Writer {
     pub(crate) waiting: BTreeSet<OldId>,
     /// Whether all posts have been read, so that only those that wait can still come.
     pub(crate) has_all_posts: bool,
+    /// The effects of the row that is being planned.
+    pub(crate) effects: Vec<Effect>,
+    /// The names of the emoji.
+    pub(super) emoji: BTreeSet<String>,
     /// `None` for an account that was not taken.
     pub(super) accounts: BTreeMap<OldId, Option<Account>>,
     /// The first key and the name of each local account.
     pub(super) members: BTreeMap<UserId, (PublicKey, String)>,
     pub(super) staff: BTreeSet<UserId>,
     /// How many follows, blocks and mutes each account has.
-    pub(super) counts: BTreeMap<(UserId, Collection), usize>,
+    counts: BTreeMap<(UserId, Collection), usize>,
     /// The accounts that were taken, by their numbers.
     users: Vec<UserId>,
     /// The remote accounts, without their keys and profiles. Encoded, they take a third of the memory.
@@ -151,12 +208,14 @@ impl Writer {
         self.members.contains_key(&user)
     }
 
-    /// Remembers an account, which is not locked yet.
-    pub(super) fn add_account(&mut self, id: &str, key: PublicKey) -> &mut Account {
+    /// Remembers an account. A remote one has an `actor`.
+    #[expect(clippy::fn_params_excessive_bools, reason = "it is a field of the account")]
+    pub(super) fn add_account(&mut self, id: &str, key: PublicKey, is_locked: bool, actor: &[u8]) {
         let user = UserId::of(&key);
         let number = u32::try_from(self.users.len()).unwrap_or(u32::MAX);
+        let digest = digest(&[&key.0[..], &[is_locked.into()], actor].concat());
         self.users.push(user);
-        self.accounts.entry(id.to_owned()).or_default().insert(Account { key, user, number, is_locked: false })
+        self.accounts.insert(id.to_owned(), Some(Account { key, user, number, is_locked, digest }));
     }
 
     /// The first key and the document of a remote account.
@@ -165,13 +224,69 @@ impl Writer {
         Some((*key, tagged::decode(actor).ok()?))
     }
 
-    /// Remembers a post that has got this id in the cluster.
-    pub(super) fn add_post(&mut self, post: &Post, id: &PostId, by: Account, with: &Relations) {
-        let key = key_of(&post.id);
-        let is_narrow = post.visibility.is_restricted() || post.is_local_only || with.has_narrow_target;
-        self.posts
-            .insert(key, KnownPost { author: by.number, date: with.date, visibility: post.visibility, is_narrow });
-        self.remote_posts.extend(activity_id::parse(&id.request).map(|(_, uri)| (key, uri)));
+    /// Whether an account may have one more record of a collection.
+    pub(super) fn has_room(&self, user: UserId, collection: Collection) -> bool {
+        limit_of(collection)
+            .is_none_or(|(max, _)| self.counts.get(&(user, collection)).is_none_or(|count| *count < max))
+    }
+
+    /// Applies an effect of the row that is being planned.
+    pub(super) fn cause(&mut self, effect: Effect) {
+        self.apply(&effect);
+        self.effects.push(effect);
+    }
+
+    fn apply(&mut self, effect: &Effect) {
+        match effect {
+            Effect::Remote(id, key, actor) => {
+                self.add_account(id, *key, true, actor);
+                self.actors.insert(UserId::of(key), (*key, actor[..].into()));
+            }
+            &Effect::Post { key, ref by, date, visibility, is_narrow, uri } => {
+                let Ok(author) = self.account(by) else { return };
+                self.posts.insert(key, KnownPost { author: author.number, date, visibility, is_narrow });
+                self.remote_posts.extend(uri.map(|uri| (key, uri)));
+            }
+            Effect::Message(key, participants) => {
+                let conversation = ConversationId::of(participants.iter().copied());
+                self.messages.insert(*key, conversation);
+                for user in participants.iter().filter(|user| self.members.contains_key(user)) {
+                    self.conversations.entry(*user).or_default().insert(conversation, Attention::Removed);
+                }
+            }
+            Effect::Count(user, collection) => *self.counts.entry((*user, *collection)).or_default() += 1,
+        }
+    }
+
+    /// The hash of all that a plan can learn of some accounts and posts. `None` if one of the posts is unknown, because it
+    /// may still come.
+    pub(crate) fn context(&self, accounts: &[OldId], posts: &[UserId]) -> Option<i64> {
+        let mut facts = Vec::new();
+        for id in accounts {
+            facts.extend(self.accounts.get(id).copied().flatten().map_or(0, |account| account.digest).to_be_bytes());
+        }
+        for key in posts {
+            let KnownPost { author, date, visibility, is_narrow } = *self.posts.get(key)?;
+            facts.extend(self.users.get(to_usize(author))?.0);
+            facts.extend(self.remote_posts.get(key).map_or(UserId::NOBODY, |uri| *uri).0);
+            facts.extend(date.0.to_be_bytes().into_iter().chain([visibility as u8, is_narrow.into()]));
+        }
+        Some(digest(&facts))
+    }
+
+    /// Repeats the effects of a row that has not changed, if its memo still holds. Returns whether it does.
+    pub(crate) fn replay(&mut self, memo: &Memo) -> bool {
+        let fits = |effect: &Effect| !matches!(effect, &Effect::Count(user, of) if !self.has_room(user, of));
+        let holds = self.context(&memo.accounts, &memo.posts) == Some(memo.context) && memo.effects.iter().all(fits);
+        if holds {
+            memo.effects.iter().for_each(|effect| self.apply(effect));
+        }
+        holds
+    }
+
+    /// The hash of what every plan depends on.
+    pub(crate) fn constants(&self) -> i64 {
+        digest(format!("{} {} {:?}", gaggle_net::version::get(), self.base, self.domains).as_bytes())
     }
 
     pub(super) fn post(&self, id: &str) -> Result<(PostId, KnownPost), Skip> {

@@ -32,16 +32,16 @@ enum Server {
         after_help = "Example:\n  gaggle takeover gotosocial --database sqlite.db --media storage --config config.yaml --check"
     )]
     Gotosocial {
-        /// Its SQLite database
-        #[arg(long, value_name = "FILE")]
-        database: PathBuf,
+        /// Its SQLite file, or the address of its PostgreSQL database
+        #[arg(long, value_name = "FILE|URL")]
+        database: String,
         /// Its configuration, which has the domain of its handles, its federation mode and its limits
         #[arg(long, value_name = "FILE")]
         config: Option<PathBuf>,
         #[command(flatten)]
         options: Options,
     },
-    /// Take over a Mastodon
+    /// Take over a Mastodon, a glitch-soc or a Hometown
     #[command(
         after_help = "Example:\n  gaggle takeover mastodon --database postgres:///mastodon_production --media public/system --env .env.production --check"
     )]
@@ -192,7 +192,7 @@ fn print_estimate(output: Output, estimate: &Estimate, exceptions: &Path) -> Res
 }
 
 fn print_summary(output: Output, pass: Pass, summary: &Summary, exceptions: &Path) -> Result<(), Failure> {
-    let Summary { tallies, settings, changes: Changes { writes, erased, files }, links } = summary;
+    let Summary { tallies, settings, changes: Changes { writes, erased, files, unchanged }, links } = summary;
     let (mut value, mut lines) = overview(tallies, settings, "is now", exceptions);
     lines.push(format!("this pass sent {writes} writes and {files} files, and erased {erased} earlier writes"));
     if pass == Pass::Last {
@@ -205,6 +205,6 @@ fn print_summary(output: Output, pass: Pass, summary: &Summary, exceptions: &Pat
 
     value["finished"] = json!(pass == Pass::Last);
     value["written"] = json!(true);
-    value["changes"] = json!({"writes": writes, "erased": erased, "files": files});
+    value["changes"] = json!({"writes": writes, "erased": erased, "files": files, "unchanged": unchanged});
     read_or_not(output.print(value, &lines.join("\n")))
 }

@@ -1,12 +1,35 @@
-//! The [story](super::story) as the database of a GoToSocial.
+//! The [story](super::story) as the database of a GoToSocial 0.20, which can be upgraded, and copied to PostgreSQL.
 
 use rusqlite::Connection;
+use rusqlite::types::Value as Cell;
 use serde_json::{Value, json};
 
 use super::super::peer::with;
 use super::story::*;
 use gaggle_federation::signature::encoding::pem_content;
+use gaggle_testkit::processes::Postgres;
 use gaggle_testkit::processes::app::text;
+
+/// Removes what is later than 0.20 from the tables that the reader knows.
+const TO_0_20: &str = "
+    ALTER TABLE statuses DROP flags; ALTER TABLE accounts DROP indexable; ALTER TABLE tokens DROP name;
+    ALTER TABLE account_settings DROP web_include_boosts; ALTER TABLE media_attachments DROP error; ALTER TABLE emojis DROP error;
+    DROP TABLE domain_limits; DROP TABLE status_pins; DROP TABLE instance_settings; DROP TABLE relay_subscriptions; DROP TABLE relay_pushes";
+pub(super) const TO_0_21: &str = "
+    INSERT INTO bun_migrations VALUES ('20260207114104');
+    ALTER TABLE accounts ADD indexable DEFAULT 0; ALTER TABLE account_settings ADD web_include_boosts DEFAULT 0;
+    ALTER TABLE media_attachments ADD error DEFAULT 0; ALTER TABLE media_attachments DROP cached;
+    ALTER TABLE media_attachments DROP processing; ALTER TABLE emojis ADD error DEFAULT 0; ALTER TABLE emojis DROP cached;
+    CREATE TABLE domain_limits (id, domain, content_warning, media_policy, follows_policy, statuses_policy, accounts_policy)";
+pub(super) const TO_0_22: &str = "
+    INSERT INTO bun_migrations VALUES ('20260520120254');
+    CREATE TABLE status_pins AS SELECT id AS status_id, account_id, pinned_at AS created_at FROM statuses WHERE pinned_at NOT NULL;
+    ALTER TABLE statuses ADD flags; ALTER TABLE tokens ADD name;
+    UPDATE statuses SET flags = iif(sensitive, 4, 0) + iif(local, 8, 0) + iif(federated, 16, 0) + iif(pending_approval, 32, 0);
+    ALTER TABLE statuses DROP sensitive; ALTER TABLE statuses DROP local; ALTER TABLE statuses DROP federated;
+    ALTER TABLE statuses DROP pending_approval; ALTER TABLE statuses DROP pinned_at;
+    CREATE TABLE instance_settings (id, title); INSERT INTO instance_settings VALUES ('1', 'The Pond');
+    CREATE TABLE relay_subscriptions (id, account_id, relay_actor_uri, flags, matchers)";
 
 /// A ULID of the day of [`DATE`].
 pub(super) fn id(number: u64) -> String {
@@ -145,6 +168,7 @@ pub(super) fn write(scene: &Scene) -> (Known, Connection) {
         let columns = Vec::from_iter(columns.iter().map(column)).join(", ");
         database.execute_batch(&format!("CREATE TABLE {table} ({columns})")).unwrap();
     }
+    database.execute_batch(TO_0_20).unwrap();
 
     let picture = "ann/attachment/original/one.png";
     scene.add_picture(picture);
@@ -163,4 +187,58 @@ pub(super) fn write(scene: &Scene) -> (Known, Connection) {
         Known { command, media, id, key_id, like, picture_id: id(31), picture: format!("/fileserver/{picture}") },
         database,
     )
+}
+
+/// The type that a column has in PostgreSQL.
+fn type_of(name: &str) -> &'static str {
+    let is_among = |names: &str| names.split(' ').any(|one| one == name);
+    match name {
+        _ if is_among("attachments edits emojis mentions statuses tags two_factor_backups redirect_uris") => {
+            "varchar[]"
+        }
+        _ if is_among("private_key public_key interaction_policy options votes choices") => "jsonb",
+        _ if is_among("approved deleted disabled federated local locked sensitive") => "boolean",
+        _ if is_among("flags visibility") => "smallint",
+        _ if is_among("client_id external_id") => "varchar",
+        _ if name == "id" || name.ends_with("_id") || name == "suspension_origin" => "char(26)",
+        _ if name.ends_with("_at") => "timestamptz",
+        _ => "varchar",
+    }
+}
+
+fn literal(cell: Cell, column: &str) -> String {
+    match (cell, type_of(column)) {
+        (Cell::Text(json), "varchar[]") => format!("ARRAY(SELECT json_array_elements_text($v${json}$v$))"),
+        (Cell::Text(time), "timestamptz") if !time.starts_with('2') => "NULL".to_owned(),
+        (Cell::Text(text), _) => format!("$v${text}$v$"),
+        (Cell::Integer(number), _) => format!("'{number}'"),
+        (Cell::Null | Cell::Real(_) | Cell::Blob(_), _) => "NULL".to_owned(),
+    }
+}
+
+/// The statements that give PostgreSQL the present rows of a source.
+fn dump(database: &Connection) -> String {
+    let mut sql = "SET timezone = 'UTC'; DROP SCHEMA public CASCADE; CREATE SCHEMA public;".to_owned();
+    let mut tables = database.prepare("SELECT name FROM sqlite_master WHERE type = 'table'").unwrap();
+    for table in tables.query_map([], |row| row.get::<_, String>(0)).unwrap().map(Result::unwrap) {
+        let mut rows = database.prepare(&format!("SELECT * FROM {table}")).unwrap();
+        let names = Vec::from_iter(rows.column_names().into_iter().map(str::to_owned));
+        let columns = Vec::from_iter(names.iter().map(|name| format!("\"{name}\" {}", type_of(name))));
+        sql += &format!("CREATE TABLE {table} ({});", columns.join(", "));
+        let values = |row: &rusqlite::Row<'_>| {
+            Ok(Vec::from_iter(names.iter().map(|name| literal(row.get_unwrap(name.as_str()), name))).join(", "))
+        };
+        for row in rows.query_map([], values).unwrap() {
+            sql += &format!("INSERT INTO {table} VALUES ({});", row.unwrap());
+        }
+    }
+    sql
+}
+
+/// Copies a source to PostgreSQL, and makes its command read that.
+pub(super) fn copy_to(postgres: &Postgres, database: &Connection, known: &mut Known) {
+    let sql = dump(database);
+    let copy = async { postgres.client().await.batch_execute(&sql).await.unwrap() };
+    tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(copy));
+    known.command[2] = postgres.address();
 }

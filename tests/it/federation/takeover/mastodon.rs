@@ -12,7 +12,10 @@ use gaggle_testkit::processes::Postgres;
 const PRIMARY_KEY: &str = "the primary key";
 const SALT: &str = "the salt";
 /// The boolean columns that a query tests. A reader also takes a boolean from a column of any other type.
-const BOOLEANS: [&str; 5] = ["approved", "disabled", "memorial", "published", "superapp"];
+const BOOLEANS: [&str; 8] =
+    ["approved", "disabled", "enabled", "listable", "memorial", "published", "superapp", "usable"];
+/// The columns that only forks have.
+const OF_FORKS: [&str; 4] = ["activity_pub_type", "content_type", "keep_local", "local_only"];
 
 /// An id that has the time of [`DATE`].
 fn id(number: u64) -> String {
@@ -126,6 +129,7 @@ fn records(scene: &Scene) -> Rows {
 fn column(name: &&str) -> String {
     let kind = match *name {
         "created_at" => &format!("timestamp DEFAULT '{DATE}'"),
+        "state" => "integer",
         "context" | "otp_backup_codes" => "text[]",
         _ if BOOLEANS.contains(name) => "boolean DEFAULT false",
         _ if *name == "id" || name.ends_with("_id") => "bigint",
@@ -139,7 +143,8 @@ fn column(name: &&str) -> String {
 pub(super) async fn write(scene: &Scene, postgres: &Postgres) -> Known {
     let mut sql = "CREATE TABLE schema_migrations AS SELECT '20260812154114' AS version;".to_owned();
     for (table, columns) in tables(include_str!("../../../../src/takeover/mastodon/columns.txt")) {
-        sql += &format!("CREATE TABLE {table} ({});", Vec::from_iter(columns.iter().map(column)).join(", "));
+        let columns = columns.iter().filter(|name| !OF_FORKS.contains(name));
+        sql += &format!("CREATE TABLE {table} ({});", Vec::from_iter(columns.map(column)).join(", "));
     }
     for (table, row) in [accounts(scene), posts(scene), records(scene)].concat() {
         let Value::Object(columns) = &row else { panic!("{row}") };

@@ -1,9 +1,11 @@
 //! `gaggle takeover`, with one small story as the source of each program.
 
+mod choices;
 mod gotosocial;
 mod mastodon;
 mod passes;
 mod restrictions;
+mod servers;
 mod story;
 
 use data_encoding::BASE64;
@@ -58,6 +60,17 @@ impl Scene {
         response.map_or(0, |response| response.status().as_u16())
     }
 
+    /// Runs the last pass, and waits until the site serves.
+    async fn finish(&self, known: &Known) -> Value {
+        let summary = self.take_over(known).await.json();
+        block_in_place(|| until(200, || self.status()));
+        summary
+    }
+
+    fn exceptions(&self) -> String {
+        std::fs::read_to_string(self.site.path("exceptions.txt")).unwrap()
+    }
+
     /// Checks that a takeover stops with this text, and that the site has not begun to move.
     async fn check_stops(&self, known: &Known, part: &str) {
         let ended = self.take_over(known).await;
@@ -75,6 +88,9 @@ fn members(scene: &Scene, known: &Known) {
     assert_eq!(list(&ann, &format!("lists/{}/accounts", id(50))).len(), 2);
     assert_eq!(ann.get(&format!("/api/v2/filters/{}", id(51)))["keywords"].as_array().unwrap().len(), 2);
     assert_eq!(scene.app("bob").get("/api/v1/notifications/unread_count")["count"], 0);
+    let notice = &list(&ann, "notifications")[0];
+    assert!(text(&notice["changes"]).contains("1 × posts, narrowed: the file"), "{notice}");
+    assert_eq!(ann.get("/api/v1/notifications/unread_count")["count"], 1);
 
     let credentials =
         json!({"grant_type": "client_credentials", "client_id": CLIENT_ID, "client_secret": CLIENT_SECRET});
@@ -173,7 +189,7 @@ async fn check_takeover(scene: &mut Scene, known: &Known, seventh: &[&str]) {
     let summary = scene.take_over(known).await.json();
     let row = summary["rows"].as_array().unwrap().iter().find(|row| row["what"] == "posts").unwrap();
     assert_eq!([&row["narrowed"], &row["omitted"]], [1, 1], "{summary}");
-    let exceptions = std::fs::read_to_string(scene.site.path("exceptions.txt")).unwrap();
+    let exceptions = scene.exceptions();
     let damaged = format!("omitted\tstatuses {}\tits column created_at is damaged", (known.id)(6));
     assert!(exceptions.contains(&damaged) && exceptions.contains("cannot be read"), "{exceptions}");
 
@@ -234,9 +250,11 @@ async fn a_mastodon_moves_in() {
     let mut scene = Scene::start().await;
     let known = mastodon::write(&scene, &postgres).await;
     let database = postgres.client().await;
-    database.batch_execute("ALTER TABLE statuses ADD COLUMN local_only boolean").await.unwrap();
-    scene.check_stops(&known, "the column statuses.local_only").await;
-    database.batch_execute("ALTER TABLE statuses DROP COLUMN local_only").await.unwrap();
+    database.batch_execute("ALTER TABLE statuses ADD COLUMN circle_id bigint").await.unwrap();
+    scene.check_stops(&known, "the column statuses.circle_id").await;
+    database.batch_execute("ALTER TABLE statuses DROP circle_id; ALTER TABLE users ADD admin boolean").await.unwrap();
+    scene.check_stops(&known, "post-deployment migrations").await;
+    database.batch_execute("ALTER TABLE users DROP admin").await.unwrap();
 
     let path = scene.site.path("env");
     let environment = std::fs::read_to_string(&path).unwrap();

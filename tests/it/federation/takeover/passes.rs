@@ -16,7 +16,7 @@ use super::{FINISH, until};
 use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::app::text;
 use gaggle_testkit::processes::garage::Garage;
-use gaggle_testkit::processes::skip;
+use gaggle_testkit::processes::{Postgres, skip};
 
 /// The accounts are 11 to 15, and the posts that changes add or touch have these numbers. Few numbers make changes collide.
 const POSTS: std::ops::Range<u64> = 100..112;
@@ -24,7 +24,7 @@ const READERS: [&str; 5] = ["ann", "bob", "cat", "dan", ""];
 
 /// What a change can do. `{a}` is a member, `{b}` any account, `{p}` and `{q}` are posts, `{new}` is a new id, `{now}` a new
 /// date, `{n}` a digit and `{v}` a visibility.
-const CHANGES: [&str; 31] = [
+const CHANGES: [&str; 35] = [
     POST,
     POST,
     REPLY,
@@ -66,6 +66,11 @@ const CHANGES: [&str; 31] = [
     "UPDATE tokens SET scope = iif(scope = 'read', 'read write', 'read') WHERE user_id = '{a}'",
     "UPDATE lists SET title = 'List {n}'; DELETE FROM filter_keywords WHERE {n} < 3 AND keyword = 'two'",
     "DELETE FROM filter_statuses; INSERT INTO filter_statuses (id, filter_id, status_id) SELECT '{new}', id, '{p}' FROM filters",
+    // These change only a part of a post's row, or an account that it names.
+    "UPDATE status_edits SET text = 'earlier {n}'",
+    "UPDATE media_attachments SET description = 'picture {n}'",
+    "UPDATE mentions SET target_account_id = '{b}' WHERE status_id = '{p}'",
+    "UPDATE accounts SET sensitized_at = iif(sensitized_at IS NULL, '{now}', NULL) WHERE id = '{b}'",
     // Dan's account goes or returns, and Cat and Dan swap their addresses.
     "UPDATE users SET confirmed_at = iif(confirmed_at IS NULL, '{now}', NULL) WHERE id = '{dan}'",
     "UPDATE users SET email = iif(email LIKE 'cat%', 'dan', 'cat') || '@mail.example' WHERE email LIKE 'cat%' OR email LIKE 'dan%'",
@@ -181,6 +186,10 @@ fn responses(scene: &Scene, known: &Known) -> BTreeMap<String, (u16, Value)> {
         for path in &paths {
             let (status, mut body) = app.ask("GET", &format!("/api/{path}"), "");
             assert!(status < 429, "{name} {path}: {status} {body}");
+            // This notification has the date of the last pass.
+            for notice in body.as_array_mut().into_iter().flatten().filter(|one| one["changes"].is_string()) {
+                *notice = notice["changes"].take();
+            }
             without_timestamps(&mut body);
             all.insert(format!("{name} {path}"), (status, body));
         }
@@ -203,32 +212,52 @@ async fn interrupt(scene: &Scene, known: &Known, options: &[&str], after: Durati
 }
 
 /// Runs passes ahead and last passes, and kills some. Then compares the site with one that has had a single pass.
-async fn check_seed(seed: u64) {
+async fn check_seed(seed: u64, postgres: Option<&Postgres>) {
     let mut scene = Scene::start().await;
     // Otherwise the site would fetch Cy again at a time of its own.
     scene.site.stop();
-    let topology = scene.site.topology() + &FEDERATING.replace("allow_private = true", "allow_private = false");
+    let host = |(name, port): (&str, u16)| {
+        let addr = format!("127.0.0.1:{}", scene.site.ports.get(port));
+        format!(
+            "[[host]]\nname = '{name}'\nprocess = [{{ id = '{}1', role = 'worker', addr = '{addr}' }}]\n",
+            name.to_uppercase()
+        )
+    };
+    let hosts = scene.site.topology() + &[("b", 3), ("c", 4)].map(host).concat();
+    let topology = hosts + &FEDERATING.replace("allow_private = true", "allow_private = false");
     std::fs::write(scene.site.path("topology.toml"), topology).unwrap();
+    std::fs::remove_dir_all(scene.site.path("data")).unwrap();
     scene.site.start().await;
-    let (known, database) = block_in_place(|| gotosocial::write(&scene));
+    let (mut known, database) = block_in_place(|| gotosocial::write(&scene));
     add_dan(&database);
+    // The order of posts with one date is that of their arrival.
+    database
+        .execute_batch(&format!(
+            "UPDATE statuses SET created_at = '{DATE}.' || substr(id, -3) WHERE created_at = '{DATE}'"
+        ))
+        .unwrap();
     let mut source =
         Changing { database, base: scene.base(), random: ChaCha8Rng::seed_from_u64(seed), history: Vec::new() };
-    source.change(80);
+    let change = |source: &mut Changing, known: &mut Known, count| {
+        source.change(count);
+        postgres.into_iter().for_each(|postgres| gotosocial::copy_to(postgres, &source.database, known));
+    };
+    change(&mut source, &mut known, 80);
 
     scene.take_over_with(&known, &["--ahead"]).await.json();
     let mut duration = Duration::ZERO;
     for _ in 0..2 {
-        source.change(25);
+        change(&mut source, &mut known, 25);
         let start = tokio::time::Instant::now();
-        scene.take_over_with(&known, &["--ahead"]).await.json();
+        let ahead = scene.take_over_with(&known, &["--ahead"]).await.json();
+        assert!(ahead["changes"]["unchanged"].as_u64() > Some(0), "{ahead}");
         duration = duration.max(start.elapsed());
         for _ in 0..3 {
-            source.change(10);
+            change(&mut source, &mut known, 10);
             interrupt(&scene, &known, &["--ahead"], source.part_of(duration)).await;
         }
     }
-    source.change(15);
+    change(&mut source, &mut known, 15);
     interrupt(&scene, &known, &FINISH, source.part_of(duration)).await;
     let of_passes = scene.take_over(&known).await.json();
     let after_passes = block_in_place(|| responses(&scene, &known));
@@ -256,11 +285,48 @@ async fn check_seed(seed: u64) {
 }
 
 /// Set `GAGGLE_IT_TRIES` for further seeds.
+fn seeds() -> std::ops::Range<u64> {
+    0..std::env::var("GAGGLE_IT_TRIES").map_or(1, |tries| tries.parse().unwrap())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn any_passes_give_the_result_of_one_pass_over_the_final_source() {
-    for seed in 0..std::env::var("GAGGLE_IT_TRIES").map_or(1, |tries| tries.parse().unwrap()) {
-        check_seed(seed).await;
+    for seed in seeds() {
+        check_seed(seed, None).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
+async fn any_passes_over_postgresql_give_the_result_of_one() {
+    let Some(postgres) = Postgres::start().await else { return skip("this machine has no PostgreSQL") };
+    for seed in seeds() {
+        check_seed(1_000 + seed, Some(&postgres)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
+async fn a_later_pass_plans_only_what_has_changed_and_what_depends_on_it() {
+    let Some(postgres) = Postgres::start().await else { return skip("this machine has no PostgreSQL") };
+    let scene = Scene::start().await;
+    let known = super::mastodon::write(&scene, &postgres).await;
+    let [direct, remote, ann] = [3, 5, 11].map(known.id);
+    let unchanged_after = async |change: &str, options: &[&str]| {
+        postgres.client().await.batch_execute(change).await.unwrap();
+        scene.take_over_with(&known, options).await.json()["changes"]["unchanged"].take()
+    };
+    assert_eq!(unchanged_after("", &["--ahead"]).await, 0);
+    // Cy, three follows, a like and three posts. The others lack a file, are damaged, or precede their parent.
+    assert_eq!(unchanged_after("", &["--ahead"]).await, 8);
+    assert_eq!(unchanged_after(&format!("UPDATE mentions SET account_id = {ann}"), &["--ahead"]).await, 7);
+    assert_eq!(unchanged_after(&format!("DELETE FROM statuses WHERE id = {remote}"), &FINISH).await, 6);
+    block_in_place(|| {
+        until(200, || scene.status());
+        let status = |name| scene.app(name).ask("GET", &format!("/api/v1/statuses/{direct}"), "").0;
+        assert_eq!(["ann", "cat"].map(status), [200, 404]);
+        assert_eq!(scene.app("ann").get("/api/v1/favourites"), json!([]));
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]

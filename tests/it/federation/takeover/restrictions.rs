@@ -8,10 +8,6 @@ use super::{gotosocial, list, mastodon, until};
 use gaggle_testkit::http::browser::Browser;
 use gaggle_testkit::processes::{Postgres, skip};
 
-fn exceptions(scene: &Scene) -> String {
-    std::fs::read_to_string(scene.site.path("exceptions.txt")).unwrap()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_pass_is_asked_for_and_gives_up_no_file_unseen() {
     let scene = Scene::start().await;
@@ -82,7 +78,7 @@ async fn a_check_rejects_a_wrong_configuration_and_twins_and_lists_blocks_beyond
     let rows = check("host: HOST").await.json()["rows"].take();
     let row = rows.as_array().unwrap().iter().find(|row| row["what"] == "blocks").unwrap();
     assert_eq!([&row["taken"], &row["omitted"]], [5_000, 1]);
-    assert!(exceptions(&scene).contains("omitted\tblocks B15000\t"));
+    assert!(scene.exceptions().contains("omitted\tblocks B15000\t"));
 
     database.execute_batch(&format!("UPDATE accounts SET username = 'Ann' WHERE id = '{cat}'")).unwrap();
     scene.check_stops(&known, &format!("ann (accounts {ann}) and Ann (accounts {cat})")).await;
@@ -118,7 +114,7 @@ async fn what_a_mastodon_has_restricted_or_kept_for_its_staff_stays() {
         std::fs::write(&path, format!("{environment}\n{name}={value}")).unwrap();
         let estimate = scene.take_over_with(&known, &["--check"]).await.json();
         assert_eq!(estimate["settings"]["people.registration"], registration);
-        assert_eq!(exceptions(&scene).contains(name), registration != "open");
+        assert_eq!(scene.exceptions().contains(name), registration != "open");
     }
 
     scene.take_over_with(&known, &["--ahead"]).await.json();
@@ -136,7 +132,7 @@ async fn what_a_mastodon_has_restricted_or_kept_for_its_staff_stays() {
         copies.sort();
         let expected =
             ["deleted", "deleted", "remote"].map(|words| json!([format!("<p>{words}</p>"), "deleted"]).to_string());
-        assert_eq!(copies, expected, "{}", exceptions(&scene));
+        assert_eq!(copies, expected, "{}", scene.exceptions());
         for post in [deleted, remote] {
             assert_eq!(scene.app("ann").ask("GET", &format!("/api/v1/statuses/{post}"), "").0, 404);
         }
