@@ -37,6 +37,14 @@ impl Choices {
             update.preferences.push(json!({"quote_policy": self.quote_policy}).to_string());
             parts.push("who can quote");
         }
+        if self.members_only == Some(true) && preferences.members_only != Some(true) {
+            update.preferences.push(json!({"members_only": true}).to_string());
+            parts.push("posts for members only");
+        }
+        if self.feed == Some(false) && preferences.feed != Some(false) {
+            update.preferences.push(json!({"feed": false}).to_string());
+            parts.push("hiding the feed");
+        }
         if self.replies != ReplyDefaults::default() {
             let stored = client.read(reads::records::value(Collection::ReplyDefaults, RecordKey::Own)).await?;
             if stored.get::<ReplyDefaults>().unwrap_or_default() == ReplyDefaults::default() {

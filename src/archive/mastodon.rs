@@ -103,6 +103,8 @@ pub(super) fn profile(actor: &Value, preferences: &Value) -> OldProfile {
             visibility: Deserialize::deserialize(&preferences["privacy"]).unwrap_or_default(),
             quote_policy: Deserialize::deserialize(&preferences["quote_policy"]).unwrap_or_default(),
             replies: reply_defaults(&preferences["interaction_policies"]),
+            members_only: preferences["members_only"].as_bool(),
+            feed: preferences["enable_rss"].as_bool(),
         },
         opt_outs: ["discoverable"].into_iter().filter(|key| actor[key] == false).collect(),
         pictures: ["icon", "image"].map(|key| actor[key]["url"].as_str().map(str::to_owned)),

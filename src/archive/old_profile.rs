@@ -25,4 +25,7 @@ pub(super) struct Choices {
     pub(super) visibility: Visibility,
     pub(super) quote_policy: QuotePolicy,
     pub(super) replies: ReplyDefaults,
+    /// The preferences `members_only` and `feed`.
+    pub(super) members_only: Option<bool>,
+    pub(super) feed: Option<bool>,
 }

@@ -144,10 +144,11 @@ pub(crate) fn relay(url: String, publish_to: Option<String>) -> Item {
 }
 
 /// What the admin must do if members have used single sign-on. No takeover sets that up, because the site would then admit
-/// everybody whom the provider knows.
-pub(crate) fn sso_advice(issuer: &str, url: &str) -> String {
+/// everybody whom the provider knows. `alike` has the settings that admit the same people as before.
+pub(crate) fn sso_advice(issuer: &str, url: &str, alike: &[String]) -> String {
+    let alike = String::from_iter(alike.iter().map(|setting| format!(", {setting}")));
     format!(
-        "members log in through {issuer}: set up [sso] with exactly this issuer, and register {url}/auth/callback there"
+        "members log in through {issuer}: set up [sso] with exactly this issuer{alike}, and register {url}/auth/callback there"
     )
 }
 

@@ -99,7 +99,8 @@ fn web_visibility(row: &Row) -> Option<Item> {
 /// The login of a user, and why it is narrowed.
 fn login(user: &Row, issuer: Option<&str>) -> (Login, Option<&'static str>) {
     let identity = issuer.zip(user.text("external_id")).map(|(issuer, subject)| sso::identity(issuer, &subject));
-    let password = user.text("encrypted_password");
+    // With single sign-on, GoToSocial asks for no password. An earlier one would let a leaver in again.
+    let password = user.text("encrypted_password").filter(|_| identity.is_none());
     let mut login = Login { email: user.text("email"), password, second_factor: None, identity };
     if user.date("two_factor_enabled_at").is_some() {
         login.second_factor = keys::second_factor(&user.string("two_factor_secret"), user.list("two_factor_backups"));

@@ -58,11 +58,27 @@ impl Config {
         Ok(self.verbatim("oidc-issuer").filter(|_| is_on))
     }
 
-    /// A setting, whether it is quoted or not. The file may also nest it under the first word of its name.
-    fn verbatim(&self, name: &str) -> Option<String> {
+    /// The settings of a single sign-on that admits the same people.
+    pub(super) fn sso_settings(&self) -> Vec<String> {
+        let groups = |(old, new): (&str, &str)| {
+            let listed = self.value(old).and_then(Yaml::as_vec).into_iter().flatten().filter_map(Yaml::as_str);
+            let names = self.verbatim(old).unwrap_or_else(|| Vec::from_iter(listed).join(", "));
+            (!names.is_empty()).then(|| format!("{new} {names:?}"))
+        };
+        let names = [("oidc-allowed-groups", "sso.allowed_groups"), ("oidc-admin-groups", "sso.admin_groups")];
+        names.into_iter().filter_map(groups).chain(["sso.only true".to_owned()]).collect()
+    }
+
+    /// The file may also nest a setting under the first word of its name.
+    fn value(&self, name: &str) -> Option<&Yaml> {
         let all = self.0.as_ref()?;
         let nested = || name.split_once('-').and_then(|(group, rest)| member(member(all, group)?, rest));
-        let text = match member(all, name).or_else(nested)? {
+        member(all, name).or_else(nested)
+    }
+
+    /// A setting, whether it is quoted or not.
+    fn verbatim(&self, name: &str) -> Option<String> {
+        let text = match self.value(name)? {
             Yaml::String(text) | Yaml::Real(text) => text.trim().to_owned(),
             Yaml::Integer(number) => number.to_string(),
             Yaml::Boolean(flag) => flag.to_string(),

@@ -99,7 +99,10 @@ fn subscription(row: &Row) -> Converted {
         failure: None,
         subscribed,
     };
-    Ok(vec![Act::of_staff(Collection::Blocklist, Target::Id(list.key())).with(Value::of(&list)).into()])
+    let act = Act::of_staff(Collection::Blocklist, Target::Id(list.key())).with(Value::of(&list));
+    let is_csv = row.string("content_type") == "1";
+    let silences = records::narrowed([(is_csv, "the domains that it only silences are now silenced too")]);
+    Ok([act.into()].into_iter().chain(silences).collect())
 }
 
 /// A block belongs to its list if that may retract it.

@@ -92,6 +92,6 @@ async fn site(database: &Database, schema: &Schema, config: &Config) -> Result<S
     }
     let assumed = "without --config, it is taken to have had GoToSocial's defaults, also for the domain of its handles";
     let mut narrowings = Vec::from_iter((!config.is_given()).then(|| assumed.to_owned()));
-    narrowings.extend(config.issuer()?.map(|issuer| records::sso_advice(&issuer, url)));
+    narrowings.extend(config.issuer()?.map(|issuer| records::sso_advice(&issuer, url, &config.sso_settings())));
     Ok(Site { url: url.to_owned(), handle_domain, actor, key, push_key, settings, records, narrowings })
 }

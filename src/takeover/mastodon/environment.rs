@@ -20,7 +20,7 @@ pub(super) struct Environment {
 }
 
 /// The variables that a takeover needs. Other lines are skipped, because Docker allows values that the parser rejects.
-const USED: [&str; 23] = [
+const USED: [&str; 24] = [
     "ACTIVE_RECORD_ENCRYPTION_KEY_DERIVATION_SALT",
     "ACTIVE_RECORD_ENCRYPTION_PRIMARY_KEY",
     "ALTERNATE_DOMAINS",
@@ -37,6 +37,7 @@ const USED: [&str; 23] = [
     "OIDC_ENABLED",
     "OIDC_ISSUER",
     "OIDC_UID_FIELD",
+    "OMNIAUTH_ONLY",
     "OMNIAUTH_ONLY",
     "RAILS_ENV",
     "SINGLE_USER_MODE",

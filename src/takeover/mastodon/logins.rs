@@ -31,7 +31,9 @@ pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Lo
     let subject = account.rows("identities").into_iter().find(|one| one.string("provider") == "openid_connect");
     let subject = subject.and_then(|one| one.text("uid"));
     let identity = environment.issuer().zip(subject).map(|(issuer, subject)| sso::identity(issuer, &subject));
-    let password = user.text("encrypted_password");
+    // A password that the old server did not accept would let a leaver in again.
+    let password =
+        user.text("encrypted_password").filter(|_| identity.is_none() || !environment.is_on("OMNIAUTH_ONLY"));
     let mut login = Login { email: user.text("email"), password, second_factor: None, identity };
     let has_security_keys = account.first("security_keys").is_some();
     if user.flag("otp_required_for_login") || has_security_keys {

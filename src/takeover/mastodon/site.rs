@@ -195,5 +195,6 @@ fn lost_settings<'a>(environment: &Environment, stored: &dyn Fn(&str) -> &'a str
         ),
     ];
     let lost = settings.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason.to_owned());
-    lost.chain(environment.issuer().map(|issuer| records::sso_advice(issuer, &environment.url))).collect()
+    let alike = Vec::from_iter(environment.is_on("OMNIAUTH_ONLY").then(|| "sso.only true".to_owned()));
+    lost.chain(environment.issuer().map(|issuer| records::sso_advice(issuer, &environment.url, &alike))).collect()
 }

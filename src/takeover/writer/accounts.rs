@@ -8,7 +8,7 @@ use super::text::{fit, fit_line};
 use crate::items::{Member, Profile};
 use gaggle_base::id::{PublicKey, UserId, UserName};
 use gaggle_base::limits;
-use gaggle_base::time::{DAY, Wall, micros};
+use gaggle_base::time::{DAY, Hlc, Wall, micros};
 use gaggle_client::v2::access::{EmailAddress, SignUp};
 use gaggle_client::v2::admin_model::Text;
 use gaggle_client::v2::former::{Alias, FormerKey, former_key, is_bcrypt};
@@ -43,11 +43,12 @@ fn password(plan: &mut Plan, key: PublicKey, member: &Member) {
 }
 
 /// Ties an account to its user at the provider for single sign-on. The site has no token of that user until the next login.
-fn link(plan: &mut Plan, user: UserId, identity: UserId) {
+fn link(plan: &mut Plan, user: UserId, identity: UserId, created: Wall) {
     let member = sso::Member {
         identity,
         client: UserId::NOBODY,
-        linked: None,
+        // The old server may have linked it to an existing account, so a reset must be able to revoke it.
+        linked: Some(Hlc::at(created)),
         refresh_token: None,
         checked: Wall(0),
         standing: sso::Standing::Belongs,
@@ -113,13 +114,16 @@ impl Writer {
         password(plan, key, member);
         if member.application.is_some() {
             plan.narrow("once it is approved, it logs in with its name until it has confirmed its address again");
+            if login.identity.is_some() {
+                plan.narrow("it is not linked to its single sign-on, which would skip the approval");
+            }
             return Ok(());
         }
         if let Some(address) = login.email.clone() {
             let address = Value::of(&EmailAddress { address, confirmation: None });
             plan.set(Some(key), (Collection::EmailAddress, RecordKey::Own), address, Some(*created));
         }
-        login.identity.into_iter().for_each(|identity| link(plan, user, identity));
+        login.identity.into_iter().for_each(|identity| link(plan, user, identity, *created));
         // Nobody has the first key, so no list of devices should show it.
         plan.push(Some(key), plan.id("first key"), Operation::revoke_device(user), None);
         profile(plan, key, &member.profile);

@@ -308,9 +308,9 @@ impl Login<'_> {
             Found::Account(_) => return Err(forbidden("This login belongs to another account of this site")),
             Found::Vacant(_) => {}
         }
-        // Otherwise a leaver could keep the account through a colleague's login.
+        // Otherwise a leaver could keep the account through a colleague's login. A link from a takeover has no client yet.
         let before = members::member(&self.operator, user).await?;
-        if before.is_some_and(|before| before.client == client_key(self.config)) {
+        if before.is_some_and(|before| [client_key(self.config), UserId::NOBODY].contains(&before.client)) {
             return Err(forbidden("Your account is linked to another login already"));
         }
 

@@ -85,7 +85,11 @@ async fn a_limit_has_a_default_outlasts_an_edit_and_survives_an_export() {
     ann.call("PUT", &path(&earlier, "/interaction_policy"), "", &json!({"interaction_policy": policy(&["author"])}));
     assert_eq!((reply(&bob, &earlier).0, thread(&ann, &earlier)), (403, vec!["by bob".to_owned()]));
 
+    let stricter = json!({"enable_rss": false, "source": {"members_only": true}});
+    ann.call("PATCH", "/api/v1/accounts/update_credentials", "", &stricter);
     import(&heir, "", &download(&ann, "archive.zip"));
+    let source = &heir.get("/api/v1/accounts/verify_credentials")["source"];
+    assert_eq!([&source["enable_rss"], &source["members_only"]], [false, true]);
     let of = |user: &App| {
         let statuses = user.get(&format!("/api/v1/accounts/{}/statuses", user.id));
         (Vec::from_iter(statuses.as_array().unwrap().iter().map(groups).cloned()), user.get(DEFAULTS))

@@ -36,7 +36,7 @@ export async function deleteForRedraft(id) {
     reply: status.in_reply_to_id ?? undefined,
     quote: status.quote?.quoted_status?.id,
     quotePolicy: quotePolicyOf(status),
-    localOnly: status.local_only || undefined,
+    localOnly: Boolean(status.local_only),
     replaces: status.id,
   });
   const deleted = await deletePost(id, { keepsMedia: true });

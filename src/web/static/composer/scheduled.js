@@ -42,7 +42,7 @@ function edit({ id, scheduled_at: at, params, media_attachments, error }) {
     text: params.text,
     warning: params.spoiler_text ?? "",
     visibility: params.visibility,
-    localOnly: params.local_only ?? undefined,
+    localOnly: Boolean(params.local_only),
     media: mediaOfStatus({ media_attachments, sensitive: params.sensitive }),
     poll: params.poll,
     time: error ? inAnHour() : localTime(Date.parse(at)),

@@ -57,8 +57,11 @@ async fn the_choices_at_a_gotosocial_stay() {
     database.execute_batch(&rows).unwrap();
     ["duck.png", "other.png"].into_iter().for_each(|path| scene.add_picture(path));
     let config = scene.site.path("config.yaml");
-    let text_of_config =
-        format!("host: {}\noidc-enabled: true\noidc-issuer: {}", scene.site.gateway(), provider.issuer());
+    let text_of_config = format!(
+        "host: {}\noidc-enabled: true\noidc-allowed-groups: [staff, Guests]\noidc-issuer: {}",
+        scene.site.gateway(),
+        provider.issuer()
+    );
     std::fs::write(&config, text_of_config).unwrap();
     known.command.extend(["--config".to_owned(), config.to_str().unwrap().to_owned()]);
     scene.take_over_with(&known, &["--ahead"]).await.json();
@@ -82,6 +85,7 @@ async fn the_choices_at_a_gotosocial_stay() {
         let told = changes(&scene, "ann");
         assert!(told.contains("can no longer reply") && told.contains("limits on likes and boosts end"), "{told}");
         assert_eq!(changes(&scene, "bob"), "");
+        assert!(scene.exceptions().contains(r#"sso.allowed_groups "staff, Guests", sso.only true"#));
 
         let rule = |block: &Value| {
             json!([block["domain"], block["severity"], block["reject_media"], block["blocklists"]]).to_string()
