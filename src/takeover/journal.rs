@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use minicbor::{Decode, Encode};
 use rusqlite::{Connection, OptionalExtension as _, params};
 
+use crate::memo::digest;
 use crate::writer::plan::Write;
 use gaggle_base::id::{RequestId, UserId, VersionVector};
 use gaggle_client::v2::{FileRef, tagged};
@@ -110,12 +111,6 @@ fn key_of((user, id): &Name) -> Vec<u8> {
 fn name_of(key: &[u8]) -> Option<Name> {
     let (user, id) = key.split_first_chunk()?;
     Some((UserId(*user), std::str::from_utf8(id).ok()?.parse().ok()?))
-}
-
-/// A hash that SQLite can store as a number.
-pub(crate) fn digest(bytes: &[u8]) -> i64 {
-    let hash = blake3::hash(bytes);
-    i64::from_be_bytes(std::array::from_fn(|index| hash.as_bytes()[index]))
 }
 
 fn digest_of(write: &Write) -> i64 {

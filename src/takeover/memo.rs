@@ -6,8 +6,46 @@
 use minicbor::{Decode, Encode};
 
 use crate::items::OldId;
-use crate::writer::state::Effect;
-use gaggle_base::id::UserId;
+use gaggle_base::id::{PublicKey, UserId};
+use gaggle_base::time::Wall;
+use gaggle_client::v2::{Collection, Visibility};
+
+/// A hash that SQLite can store as a number.
+pub(crate) fn digest(bytes: &[u8]) -> i64 {
+    let hash = blake3::hash(bytes);
+    i64::from_be_bytes(std::array::from_fn(|index| hash.as_bytes()[index]))
+}
+
+/// What the plan of a tracked row adds to the writer's knowledge. A memo repeats it.
+#[derive(Encode, Decode)]
+pub(crate) enum Effect {
+    /// A remote account, with its first key and its encoded document.
+    #[n(0)]
+    Remote(#[n(0)] OldId, #[n(1)] PublicKey, #[cbor(n(2), with = "minicbor::bytes")] Vec<u8>),
+    #[n(1)]
+    Post {
+        /// The hash of its old id.
+        #[n(0)]
+        key: UserId,
+        #[n(1)]
+        by: OldId,
+        #[n(2)]
+        date: Wall,
+        #[n(3)]
+        visibility: Visibility,
+        #[n(4)]
+        is_narrow: bool,
+        /// The hash of its URI, if it is remote.
+        #[n(5)]
+        uri: Option<UserId>,
+    },
+    /// The hash of the old id of a direct post, and its participants.
+    #[n(2)]
+    Message(#[n(0)] UserId, #[n(1)] Vec<UserId>),
+    /// An account has one more follow, block or mute.
+    #[n(3)]
+    Count(#[n(0)] UserId, #[n(1)] Collection),
+}
 
 #[derive(Encode, Decode)]
 pub(crate) struct Memo {

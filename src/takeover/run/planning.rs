@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::items::{File, Item, OldId};
-use crate::journal::{Journal, digest};
+use crate::journal::Journal;
 use crate::media::Found;
-use crate::memo::{Memo, Prefix};
+use crate::memo::{Memo, Prefix, digest};
 use crate::needs::Needs;
 use crate::report::Report;
 use crate::source::checksums::{Detail, Listed};

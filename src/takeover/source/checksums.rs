@@ -115,7 +115,7 @@ impl Source {
             let sum: i128 = hashes.filter_map(|hash| hash?.as_i64()).map(i128::from).sum();
             i64::try_from(sum % i128::from(MODULUS)).unwrap_or_default()
         } else if table.is_tracked {
-            crate::journal::digest(&serde_json::to_vec(&row.0).unwrap_or_default())
+            crate::memo::digest(&serde_json::to_vec(&row.0).unwrap_or_default())
         } else {
             0
         }

@@ -3,9 +3,10 @@
 use serde_json::Value as Json;
 
 use super::plan::{Plan, name_of};
-use super::state::{Effect, Skip, Writer};
+use super::state::{Skip, Writer};
 use super::text::{fit, fit_line};
 use crate::items::{Member, Profile};
+use crate::memo::Effect;
 use gaggle_base::id::{PublicKey, UserId, UserName};
 use gaggle_base::limits;
 use gaggle_base::time::{DAY, Hlc, Wall, micros};

@@ -1,9 +1,10 @@
 //! Plans what accounts have done to posts and to each other.
 
 use super::plan::Plan;
-use super::state::{Effect, Skip, Writer, limit_of};
+use super::state::{Skip, Writer, limit_of};
 use super::text::fit;
 use crate::items::{Act, Follow, Report, Target};
+use crate::memo::Effect;
 use gaggle_base::id::{Hashtag, PublicKey, UserId};
 use gaggle_base::limits;
 use gaggle_base::time::{Hlc, Wall};

@@ -2,11 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use minicbor::{Decode, Encode};
-
 use crate::items::{File, OldId};
-use crate::journal::digest;
-use crate::memo::Memo;
+use crate::memo::{Effect, Memo, digest};
 use gaggle_base::convert::to_usize;
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::limits;
@@ -51,37 +48,6 @@ pub(super) struct KnownPost {
     pub(super) visibility: Visibility,
     /// Whether it may be hidden from somebody, so that the cluster needs it to admit a reply or a quote.
     pub(super) is_narrow: bool,
-}
-
-/// What the plan of a tracked row adds to the writer's knowledge. A memo repeats it.
-#[derive(Encode, Decode)]
-pub(crate) enum Effect {
-    /// A remote account, with its first key and its entry in [`Writer::actors`].
-    #[n(0)]
-    Remote(#[n(0)] OldId, #[n(1)] PublicKey, #[cbor(n(2), with = "minicbor::bytes")] Vec<u8>),
-    #[n(1)]
-    Post {
-        /// The hash of its old id.
-        #[n(0)]
-        key: UserId,
-        #[n(1)]
-        by: OldId,
-        #[n(2)]
-        date: Wall,
-        #[n(3)]
-        visibility: Visibility,
-        #[n(4)]
-        is_narrow: bool,
-        /// The hash of its URI, if it is remote.
-        #[n(5)]
-        uri: Option<UserId>,
-    },
-    /// The hash of the old id of a direct post, and its participants.
-    #[n(2)]
-    Message(#[n(0)] UserId, #[n(1)] Vec<UserId>),
-    /// An account has one more follow, block or mute.
-    #[n(3)]
-    Count(#[n(0)] UserId, #[n(1)] Collection),
 }
 
 /// The most records of a collection that the cluster admits for one account, and what they are called.
