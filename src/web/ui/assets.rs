@@ -4,7 +4,7 @@
 //! HTML page is fetched every time. It is served at each of the UI's own paths, such as `/@ann` and `/tags/tea`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
+use std::io::Read;
 use std::sync::LazyLock;
 
 use axum::extract::Path;
@@ -12,8 +12,9 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use brotli::CompressorReader;
 use flate2::Compression;
-use flate2::write::GzEncoder;
+use flate2::read::GzEncoder;
 use maud::html;
 
 use super::emoji;
@@ -178,15 +179,27 @@ fn resolve(module: &str, path: &str) -> String {
     parts.join("/")
 }
 
-/// The text assets, compressed once. Assets are not rate limited, so serving one must be as cheap as rejecting a request.
-static GZIPPED: LazyLock<BTreeMap<&str, Vec<u8>>> = LazyLock::new(|| {
-    let gzip = |bytes: &[u8]| {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-        encoder.write_all(bytes).and_then(|()| encoder.finish()).ok()
-    };
+type Compressed = LazyLock<BTreeMap<&'static str, Vec<u8>>>;
+
+/// The text assets, compressed once with each coding. Assets are not rate limited, so serving one must be as cheap as rejecting
+/// a request. The better coding comes first; browsers accept it only from a secure origin.
+static CODINGS: [(&str, Compressed); 2] = [
+    ("br", LazyLock::new(|| compress(|bytes| CompressorReader::new(bytes, 4096, BROTLI_QUALITY, BROTLI_WINDOW_BITS)))),
+    ("gzip", LazyLock::new(|| compress(|bytes| GzEncoder::new(bytes, Compression::default())))),
+];
+/// It is as fast as gzip. The next quality that saves much takes ten times as long, and the first visitor would wait for it.
+const BROTLI_QUALITY: u32 = 5;
+const BROTLI_WINDOW_BITS: u32 = 18;
+
+fn compress<R: Read>(encoder: fn(&'static [u8]) -> R) -> BTreeMap<&'static str, Vec<u8>> {
     let texts = FILES.iter().filter(|(name, _)| !name.ends_with(".png"));
-    texts.filter_map(|(name, bytes)| Some((*name, gzip(bytes)?))).collect()
-});
+    let compressed = texts.filter_map(|(name, bytes)| {
+        let mut packed = Vec::new();
+        encoder(bytes).read_to_end(&mut packed).ok()?;
+        Some((*name, packed))
+    });
+    compressed.collect()
+}
 
 /// How long a browser may cache a file.
 enum Cache {
@@ -233,15 +246,15 @@ fn respond(name: &str, bytes: impl IntoResponse, cache: &Cache) -> Response {
     ([(header::CONTENT_TYPE, content_type(name)), (header::CACHE_CONTROL, cache)], bytes).into_response()
 }
 
-/// Serves a file, compressed if the client accepts gzip.
+/// Serves a file, compressed if the client accepts that.
 fn file(name: &str, headers: &HeaderMap, cache: &Cache) -> Response {
     let Some(bytes) = find(name) else { return ApiError::not_found().into_response() };
     let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|codings| codings.to_str().ok()).unwrap_or_default();
-    let takes_gzip = accepted.split(',').any(|coding| coding.trim() == "gzip");
-    match GZIPPED.get(name).filter(|_| takes_gzip) {
-        Some(gzipped) => {
-            let coding = [(header::CONTENT_ENCODING, "gzip"), (header::VARY, "accept-encoding")];
-            respond(name, (coding, gzipped.as_slice()), cache)
+    let chosen = CODINGS.iter().find(|(coding, _)| accepted.split(',').any(|one| one.trim() == *coding));
+    match chosen.and_then(|(coding, files)| Some((*coding, files.get(name)?))) {
+        Some((coding, compressed)) => {
+            let coding = [(header::CONTENT_ENCODING, coding), (header::VARY, "accept-encoding")];
+            respond(name, (coding, compressed.as_slice()), cache)
         }
         None => respond(name, bytes, cache),
     }
@@ -365,14 +378,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_file_is_compressed_if_the_client_accepts_gzip() {
-        let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static("deflate, gzip, br"))]);
-        let (parts, body) = file("page.css", &headers, &Cache::Revalidate).into_parts();
-        let body = to_bytes(body, 1 << 20).await.unwrap();
-        let text = std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])).unwrap();
-        assert_eq!(parts.headers[header::CONTENT_ENCODING], "gzip");
-        assert_eq!(parts.headers[header::CONTENT_TYPE], content_type("page.css"));
-        assert_eq!(text, ask("/static/old/page.css", "").await.2);
+    async fn a_file_is_compressed_with_the_best_coding_that_the_client_accepts() {
+        for (accepted, coding) in [("deflate, gzip, br", "br"), ("deflate, gzip", "gzip")] {
+            let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static(accepted))]);
+            let (parts, body) = file("page.css", &headers, &Cache::Revalidate).into_parts();
+            let body = to_bytes(body, 1 << 20).await.unwrap();
+            let text = match coding {
+                "br" => std::io::read_to_string(brotli::Decompressor::new(&body[..], 4096)),
+                _ => std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])),
+            };
+            assert_eq!(parts.headers[header::CONTENT_ENCODING], coding);
+            assert_eq!(parts.headers[header::CONTENT_TYPE], content_type("page.css"));
+            assert_eq!(text.unwrap(), ask("/static/old/page.css", "").await.2);
+        }
     }
 
     #[test]
