@@ -17,6 +17,7 @@ use crate::posts::polls::PollParams;
 use crate::posts::quotes::QuoteParams;
 use crate::posts::reply_limits::ReplyParams;
 use crate::posts::scheduled::{self, ScheduleParams};
+use gaggle_base::capability;
 use gaggle_base::convert::folded_handle;
 use gaggle_base::error::ErrorCode;
 use gaggle_base::id::{PostText, RequestId};
@@ -332,6 +333,8 @@ async fn publish(
         ..NewPost::new(text)
     };
     let is_open = parent.is_none() && params.members_only.or(params.local_only).or(params.federated).is_none();
+    // An older primary would reject the field, and nobody can have such a default while there is one.
+    let is_open = is_open && caller.client.supports(capability::NARROW_DEFAULTS).await?;
     let defaults = Defaults { sensitive: params.sensitive.is_none(), audience: is_open.then_some(true) };
     let draft = Draft { post, parent, quote: quoted, media, defaults: Some(defaults) };
     if let Some(at) = later {
