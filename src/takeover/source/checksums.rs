@@ -75,18 +75,23 @@ impl Source {
         if self.hashes(table) { format!("SELECT t.*, {HASH} FROM ({sql}) t") } else { sql.to_owned() }
     }
 
-    /// Lists a table.
-    pub(crate) async fn list<'a>(&'a self, table: &'a Table, detail: Detail) -> Result<Listing<'a>, Error> {
+    /// The query that lists a table, and whether it returns only checksums.
+    fn listing_query(&self, table: &Table, detail: Detail) -> (String, bool) {
         let is_brief = detail == Detail::Checksum && self.hashes(table);
         let sql = if is_brief { self.checksums_query(table) } else { self.with_checksum(table, &table.sql()) };
+        (sql, is_brief)
+    }
+
+    /// Lists a table.
+    pub(crate) async fn list<'a>(&'a self, table: &'a Table, detail: Detail) -> Result<Listing<'a>, Error> {
+        let (sql, is_brief) = self.listing_query(table, detail);
         Ok(Listing { source: self, table, cursor: self.database.cursor(&sql).await?, is_brief })
     }
 
     /// Lists those of some accounts that are remote, in the same way.
     pub(crate) async fn list_remote(&self, ids: &[&str], detail: Detail) -> Result<Vec<Listed>, Error> {
         let table = &self.remote_accounts;
-        let is_brief = detail == Detail::Checksum && self.hashes(table);
-        let sql = if is_brief { self.checksums_query(table) } else { self.with_checksum(table, &table.sql()) };
+        let (sql, is_brief) = self.listing_query(table, detail);
         let Some(sql) = for_ids(&sql, ids.iter().copied()) else { return Ok(Vec::new()) };
         let rows = self.database.rows(&sql).await?;
         if is_brief { Ok(rows.iter().map(Listed::brief).collect()) } else { self.whole(table, rows).await }
