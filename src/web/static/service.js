@@ -65,12 +65,18 @@ async function fetchFile(request) {
   return Promise.any([own, ...(await localGateways()).map(from)]);
 }
 
+/** A cache that cannot be read counts as empty. */
+async function findFile(request) {
+  const kept = await caches.match(request).catch(() => undefined);
+  return kept ?? fetchFile(request);
+}
+
 addEventListener("fetch", (event) => {
   const { request } = event;
   // Some browsers say of whatever is sent from here that it comes from our page, also if it is the form of another.
   if (request.method !== "GET") return;
   const { pathname } = new URL(request.url);
-  if (pathname.startsWith("/static/")) event.respondWith(caches.match(request).then((kept) => kept ?? fetchFile(request)));
+  if (pathname.startsWith("/static/")) event.respondWith(findFile(request));
   // A link that lets somebody in works once.
   else if (request.mode === "navigate") event.respondWith(/^\/(login|auth|oauth|api)\b/.test(pathname) ? ask(event) : open(event));
 });

@@ -399,3 +399,20 @@ async fn an_abandoned_profile_edit_can_be_discarded() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Chromium"]
+async fn a_view_whose_code_failed_to_load_appears_without_a_reload() {
+    in_browser(|driver, gateway| {
+        let ann = Page::register(driver, gateway, "ann", "");
+        ann.devtools("Network.enable", &json!({}));
+        ann.devtools("Network.setBypassServiceWorker", &json!({"bypass": true}));
+        ann.devtools("Network.setBlockedURLs", &json!({"urls": ["*/access.js"]}));
+        ann.open(&format!("{gateway}/settings"));
+        ann.wait_for_text("This could not be loaded.");
+
+        ann.devtools("Network.setBlockedURLs", &json!({"urls": []}));
+        ann.wait_for("[data-action=delete-account]");
+    })
+    .await;
+}

@@ -1,6 +1,6 @@
 // Reloads a page whose code or styles fail to load, at another gateway if its own is gone. The server inlines this script into the page.
 //
-// A browser remembers that a module has failed until the page reloads, so importing it again would not help.
+// Some browsers remember that a module has failed until the page reloads, so importing it again would not help.
 
 {
   const KEPT = "failed loads";

@@ -5,6 +5,9 @@ import { loadCatalogue, t } from "./i18n.js";
 
 export const NOT_LOADED = t("This could not be loaded. Check your connection and reload.");
 
+/** The pause before a component's module is requested again. */
+const RETRY_PAUSE = 2_000;
+
 const Failed = () => html`<p class="empty" role="alert">${NOT_LOADED}</p>`;
 
 /**
@@ -17,6 +20,7 @@ export const loadModule = (load) => loadCatalogue(["views", "config", "status"])
 
 /**
  * Returns a component that loads a module when it first appears, and passes its props to one of the module's exports.
+ * If that fails, it says so and keeps trying. Older browsers remember the failure until the page reloads.
  * @param {() => Promise<any>} load
  * @param {string} [name] The export.
  * @param {Function} [Waiting] What appears meanwhile.
@@ -27,7 +31,15 @@ export function onDemand(load, name = "default", Waiting = () => null) {
   let loaded;
   return (props) => {
     const [View, setView] = useState(() => loaded);
-    useEffect(() => void (View || loadModule(load).then((module) => (loaded = module[name]), () => Failed).then((found) => setView(() => found))), []);
-    return html`<${View ?? Waiting} ...${props} />`;
+    const [failures, setFailures] = useState(0);
+    useEffect(() => {
+      if (View) return;
+      const show = (/** @type {any} */ module) => setView(() => (loaded = module[name]));
+      const attempt = () => loadModule(load).then(show, () => setFailures(failures + 1));
+      if (failures === 0) return void attempt();
+      const timer = setTimeout(attempt, RETRY_PAUSE);
+      return () => clearTimeout(timer);
+    }, [failures]);
+    return html`<${View ?? (failures > 0 ? Failed : Waiting)} ...${props} />`;
   };
 }
