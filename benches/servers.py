@@ -197,6 +197,13 @@ def start_cluster(binary: Path, folder: Path, more_settings: str = "") -> Iterat
     text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda port: str(ports[port[0]]), text)
     (folder / "topology").mkdir()
     (folder / "topology/lenss.toml").write_text(text + SETTINGS + more_settings)
+    with run_cluster(binary, folder, ports["6080"]) as cluster:
+        yield cluster
+
+
+@contextmanager
+def run_cluster(binary: Path, folder: Path, port: int) -> Iterator[Cluster]:
+    """Runs the topology in a folder. `port` is that of its first gateway."""
     command, env = [binary, "up", "--topology", "topology/lenss.toml"], environment(folder)
     log = folder / "up.log"
     with log.open("w") as err, subprocess.Popen(command, cwd=folder, env=env, stdout=subprocess.PIPE, stderr=err) as up:
@@ -206,7 +213,7 @@ def start_cluster(binary: Path, folder: Path, more_settings: str = "") -> Iterat
             tasks = Path(f"/proc/{up.pid}/task").iterdir()
             pids = [int(pid) for task in tasks for pid in read_words(task / "children")]
             gateway = next(pid for pid in pids if "M1" in read_words(Path(f"/proc/{pid}/cmdline")))
-            yield Cluster(folder, ports["6080"], binary, gateway, pids)
+            yield Cluster(folder, port, binary, gateway, pids)
         finally:
             up.terminate()
 

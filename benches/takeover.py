@@ -1,14 +1,16 @@
 """Takes a generated Mastodon over on the reference cluster: a check, a pass ahead, a change of 1 %, and the last pass.
 
-    python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--even] [--kill-after SECONDS]
+    python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--kill-after SECONDS]
 
-It needs PostgreSQL and openssl. All data is in a temporary folder, which takes about 15 GB for 10,000 members.
+The last pass runs twice, each time on a copy of the source and the cluster: with the changes mostly among recent rows, and
+spread evenly. It needs PostgreSQL and openssl. Its temporary folder takes about 30 GB for 10,000 members.
 """
 
 import argparse
 import json
 import os
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -20,7 +22,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from servers import Cluster, environment, read_words, run, start_cluster
+from servers import Cluster, environment, read_words, run, run_cluster, start_cluster
 
 HERE = Path(__file__).parent
 # PostgreSQL refuses to run as root.
@@ -78,7 +80,7 @@ def psql(address: str, sql: str, *options: str) -> str:
 
 @contextmanager
 def start_postgres(folder: Path) -> Iterator[str]:
-    """Runs a server without a TCP port, and returns its address."""
+    """Runs a server without a TCP port, and returns its address, which names no database."""
     programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
     user = NOBODY if os.geteuid() == 0 else None
     folder.mkdir()
@@ -94,7 +96,7 @@ def start_postgres(folder: Path) -> Iterator[str]:
     settings = f"-k {folder} -c listen_addresses= -c fsync=off -c shared_buffers=1GB -c work_mem=32MB"
     call("pg_ctl", "start", "-l", "log", "-o", settings)
     try:
-        yield f"host={folder} user=bench dbname=postgres"
+        yield f"host={folder} user=bench"
     finally:
         call("pg_ctl", "stop", "-m", "immediate")
 
@@ -130,7 +132,7 @@ def kill_hosts(cluster: Cluster) -> None:
 def take_over(cluster: Cluster, address: str, *options: str) -> tuple[dict[str, Any], float, str]:
     """Runs the command. Returns its result, its seconds, and a line with its costs."""
     command = [cluster.binary, "--topology", "topology/lenss.toml", "takeover", "mastodon", "--json", *options]
-    command += ["--database", address, "--env", "env", "--media", "media"]
+    command += ["--database", address, "--env", "../env", "--media", "../media"]
     start = time.monotonic()
     env = environment(cluster.folder)
     with subprocess.Popen(command, cwd=cluster.folder, env=env, stdout=subprocess.PIPE) as child:
@@ -160,44 +162,64 @@ def check_posts(cluster: Cluster, address: str) -> None:
     print(f"  {len(posts)} posts are as in the source, {sum(text is None for _, _, text in posts)} of them deleted")
 
 
-def measure(binary: Path, folder: Path, members: int, is_even: bool, kill_after: float | None) -> None:
-    with start_postgres(folder / "postgres") as address:
+def measure_first_pass(cluster: Cluster, address: str, kill_after: float | None) -> float:
+    """Runs the check and the pass ahead. Returns the seconds of that pass."""
+    estimate, _, costs = take_over(cluster, address, "--check")
+    sizes = {name: f"{size / 1e6:.0f} MB" for name, size in estimate["bytes"].items()}
+    print(f"  check: {costs}; it estimates {sizes}", flush=True)
+
+    killer = threading.Timer(kill_after or threading.TIMEOUT_MAX, kill_hosts, [cluster])
+    killer.daemon = True
+    killer.start()
+    first, seconds, costs = take_over(cluster, address, "--ahead")
+    killer.cancel()
+    print(f"  first pass: {costs}; {first['changes']}, {first['changes']['writes'] / seconds:.0f} writes a second")
+    journal = megabytes(cluster.folder / "takeover-journal.sqlite")
+    print(f"  a host has {megabytes(cluster.folder / 'data/lenss4')}, and the journal {journal}", flush=True)
+    return seconds
+
+
+def measure_last_pass(stopped: Cluster, server: str, spread: str, first_seconds: float) -> None:
+    """Changes a copy of the source, and finishes the takeover on a copy of the cluster."""
+    address, folder = f"{server} dbname={spread}", stopped.folder.with_name(spread)
+    psql(f"{server} dbname=template1", f"CREATE DATABASE {spread} TEMPLATE postgres STRATEGY file_copy")
+    psql(address, CHANGE, f"-vis_even={spread == 'even'}")
+    add_files(address, folder.with_name("media"))
+    run("cp", "--archive", stopped.folder, folder)
+    os.sync()
+
+    with run_cluster(stopped.binary, folder, stopped.port) as cluster:
+        last, seconds, costs = take_over(cluster, address, "--finish")
+        print(f"  last pass, {spread}: {costs}; {last['changes']}, 1/{first_seconds / seconds:.1f} of the first")
+        print("  rows:", {row["what"]: (row["taken"], row["omitted"]) for row in last["rows"]}, flush=True)
+        check_posts(cluster, address)
+    shutil.rmtree(folder)
+    psql(f"{server} dbname=template1", f"DROP DATABASE {spread}")
+
+
+def measure(binary: Path, folder: Path, members: int, kill_after: float | None) -> None:
+    print(f"{members} members", flush=True)
+    with start_postgres(folder / "postgres") as server:
+        address = f"{server} dbname=postgres"
         generate(address, members)
         add_files(address, folder / "media")
         (folder / "env").write_text("LOCAL_DOMAIN=bench.example\n")
-        with start_cluster(binary, folder, FEDERATING) as cluster:
-            estimate, _, costs = take_over(cluster, address, "--check")
-            sizes = {name: f"{size / 1e6:.0f} MB" for name, size in estimate["bytes"].items()}
-            print(f"{members} members\n  check: {costs}; it estimates {sizes}", flush=True)
-
-            killer = threading.Timer(kill_after or threading.TIMEOUT_MAX, kill_hosts, [cluster])
-            killer.daemon = True
-            killer.start()
-            first, first_seconds, costs = take_over(cluster, address, "--ahead")
-            killer.cancel()
-            rate = first["changes"]["writes"] / first_seconds
-            print(f"  first pass: {costs}; {first['changes']}, {rate:.0f} writes a second")
-            journal = megabytes(folder / "takeover-journal.sqlite")
-            print(f"  a host has {megabytes(folder / 'data/lenss4')}, and the journal {journal}", flush=True)
-
-            psql(address, CHANGE, f"-vis_even={is_even}")
-            add_files(address, folder / "media")
-            last, seconds, costs = take_over(cluster, address, "--finish")
-            print(f"  last pass: {costs}; {last['changes']}, 1/{first_seconds / seconds:.1f} of the first")
-            print("  rows:", {row["what"]: (row["taken"], row["omitted"]) for row in last["rows"]}, flush=True)
-            check_posts(cluster, address)
+        (folder / "ahead").mkdir()
+        with start_cluster(binary, folder / "ahead", FEDERATING) as cluster:
+            first_seconds = measure_first_pass(cluster, address, kill_after)
+        for spread in ["recent", "even"]:
+            measure_last_pass(cluster, server, spread, first_seconds)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=Path)
     parser.add_argument("--members", type=int, nargs="+", default=[1_000, 10_000])
-    parser.add_argument("--even", action="store_true", help="spread the changes evenly, not mostly among recent rows")
     parser.add_argument("--kill-after", type=float, metavar="SECONDS", help="kill each host once during the first pass")
     options = parser.parse_args()
     for members in options.members:
         with tempfile.TemporaryDirectory(prefix="gaggle-takeover-") as folder:
-            measure(options.binary.resolve(), Path(folder), members, options.even, options.kill_after)
+            measure(options.binary.resolve(), Path(folder), members, options.kill_after)
 
 
 if __name__ == "__main__":
