@@ -113,6 +113,35 @@ async fn the_replies_of_a_blocked_account_leave_the_blockers_threads() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_block_leaves_the_ancestors_of_a_private_conversation() {
+    let site = start("").await;
+    let [ann, bob, cat] = users(&site.gateway(), ["ann", "bob", "cat"]);
+    let root = ann.post("root");
+    let aside = post(&bob, &json!({"status": "@cat aside", "visibility": "private", "in_reply_to_id": root["id"]}));
+    let (_, last) = reply(&cat, &aside);
+    act(&ann, &account(&bob, "block"));
+    assert_eq!(texts(cat.get(&path(&last, "/context"))["ancestors"].as_array().unwrap()), ["root", "@cat aside"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_members_block_of_an_account_removes_replies_for_others() {
+    let site = site("").await;
+    let [ann, bob] = ["ann", "bob"].map(|name| user(&site, name));
+    let peer = Peer::start(site.gateway()).await;
+    peer.actor("far", json!({}));
+    let root = ann.post("root");
+    let note = peer.create("far", "from afar", json!({"inReplyTo": root["uri"]}));
+    let remote = copy(&bob, &note);
+    reply(&bob, &remote);
+
+    peer.act("far", "Block", &uri(&bob));
+    let domain = remote["account"]["acct"].as_str().unwrap().split_once('@').unwrap().1;
+    assert_eq!(thread(&ann, &root), ["by bob", "from afar"]);
+    assert_eq!(ann.ask("POST", "/api/v1/domain_blocks", &json!({"domain": domain}).to_string()).0, 200);
+    assert_eq!(thread(&user(&site, "cat"), &root), ["by bob", "from afar"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_remote_reply_gets_a_stamp_or_a_rejection() {
     let site = site("").await;
     let ann = user(&site, "ann");

@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::replica::keys::{self, Timestamp};
 use crate::replica::rows::Table;
-use crate::social::blocks;
 use crate::social::moderation::Hidden;
 use crate::social::tables::by_time;
 use crate::social::tables::derived::Derived;
 use crate::social::tables::item::Item;
 use crate::social::tables::lists::{Merged, Source};
+use crate::social::tables::names;
 use crate::social::tables::posts::PostRow;
 use crate::social::tables::topic::Topic;
 use crate::social::tables::view::View;
@@ -25,8 +25,10 @@ use gaggle_base::error::Refusal;
 use gaggle_base::id::UserId;
 use gaggle_base::limits;
 use gaggle_base::time::Hlc;
+use gaggle_protocol::model::collection::Collection;
 use gaggle_protocol::model::payload::Kind;
 use gaggle_protocol::model::posts::post::PostId;
+use gaggle_protocol::model::record::{RecordKey, Value};
 use gaggle_protocol::model::requests::post_selection::Omitted;
 use gaggle_protocol::model::requests::query::PostsQuery;
 use gaggle_protocol::model::requests::response::{PostView, QueryResponse};
@@ -83,13 +85,14 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
     let ids: Vec<PostId> = viewer.with_ancestors(post).collect();
     let interests = Interests::new(view, viewer.user);
     let hidden = Hidden::new(view.rows);
-    let mut blockers = Blockers::new(view, ids.last().unwrap_or(post).author);
+    let mut blockers = Blockers::new(viewer, ids.last().unwrap_or(post).author);
     let parents_above = ids.iter().skip(1).map(Some).chain([None]);
-    let wanted = ids.iter().zip(parents_above).filter(|(id, parent)| {
-        *id == post || !(interests.hides(id.author) || parent.is_some_and(|parent| blockers.ban(parent, id.author)))
+    let wanted = ids.iter().zip(parents_above).filter_map(|(id, parent)| {
+        let item = view.post(id)?;
+        let is_hidden = interests.hides(id.author) || parent.is_some_and(|parent| blockers.ban(parent, &item));
+        (id == post || !is_hidden).then_some(item)
     });
-    let wanted = wanted.map(|(id, _)| id);
-    let above: BTreeSet<Item> = wanted.filter_map(|id| view.post(id)).collect();
+    let above: BTreeSet<Item> = wanted.collect();
     let mut parents: BTreeMap<PostId, PostId> = ids.iter().cloned().zip(ids.iter().skip(1).cloned()).collect();
     let mut deleted_left = limits::THREAD_REPLIES_MAX;
     // Hidden posts are expanded too, because others may have replied to them. They come last: their authors may have
@@ -115,11 +118,9 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
             }
             // The viewer has opened this author's post, or is in the audience of a restricted reply.
             let is_sought = reply.user == post.author || !reply.subject.is_empty();
-            // A restricted reply is no part of what others read, and a block must not cut it from its own conversation.
-            let is_open = reply.subject.is_empty() && reply.user != viewer.user;
             let is_hidden = interests.hides(reply.user)
                 || hidden.has_account(reply.user)
-                || (is_open && blockers.ban(&id, reply.user))
+                || blockers.ban(&id, &reply)
                 || (!is_sought && interests.is_limited(reply.user));
             let reply_id = reply.cause(view.rows).map(|cause| PostId { author: reply.user, request: cause.request });
             parents.extend(reply_id.clone().map(|reply| (reply, id.clone())));
@@ -143,28 +144,33 @@ fn read_below(viewer: &Viewer<'_>, post: &PostId, expanded: usize, limit: u32) -
     Ok(response)
 }
 
-/// The authors whose blocks take replies out of a thread for every reader: that of its first post, and that of a reply's
-/// parent.
+/// The members whose blocks of accounts take replies out of a thread for every reader: the author of its first post, and
+/// that of a reply's parent. Another server's user does not decide what members read here.
 struct Blockers<'a> {
     view: View<'a>,
+    viewer: UserId,
     first: UserId,
-    /// Whether each author has ever blocked. Few have, and the replies to the others need no lookup.
+    /// Whether each author is a member who has ever blocked. Few have, and the replies to the others need no lookup.
     has_blocked: BTreeMap<UserId, bool>,
 }
 
 impl<'a> Blockers<'a> {
-    fn new(view: View<'a>, first: UserId) -> Self {
-        Self { view, first, has_blocked: BTreeMap::new() }
+    fn new(viewer: &Viewer<'a>, first: UserId) -> Self {
+        Self { view: viewer.view, viewer: viewer.user, first, has_blocked: BTreeMap::new() }
     }
 
-    fn ban(&mut self, parent: &PostId, replier: UserId) -> bool {
-        let view = self.view;
+    fn ban(&mut self, parent: &PostId, reply: &Item) -> bool {
+        // A restricted reply is no part of what others read, and a block must not cut it from its own conversation.
         // Whoever began the thread stays in it.
-        replier != self.first
-            && [self.first, parent.author].into_iter().any(|author| {
-                *self.has_blocked.entry(author).or_insert_with(|| blocks::has_any(view, author))
-                    && blocks::is_blocking(view, author, replier)
-            })
+        if !reply.subject.is_empty() || [self.viewer, self.first].contains(&reply.user) {
+            return false;
+        }
+        let view = self.view;
+        [self.first, parent.author].into_iter().any(|author| {
+            let has_blocked = || view.has_written(author, Collection::Block) && !names::is_remote(view.rows, author);
+            *self.has_blocked.entry(author).or_insert_with(has_blocked)
+                && view.value(author, Collection::Block, &RecordKey::Account(reply.user)) != Value::Off
+        })
     }
 }
 
