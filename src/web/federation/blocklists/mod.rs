@@ -1,5 +1,6 @@
 //! Subscriptions to lists of blocked domains.
 
+mod contents;
 mod refresh;
 mod rows;
 mod subscriptions;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::contents::Contents;
 use gaggle_base::id::UserId;
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::Event;
@@ -50,11 +51,11 @@ pub(super) async fn remove(operator: &Client, list: UserId) -> Result<(), Client
     operator.write_in_batches(stored(operator, list).await?.values().map(|row| write(row, Value::Off)).collect()).await
 }
 
-/// Makes these the rows of a list, and then stores the list itself.
+/// Makes these the rows of a list, and then stores the list itself. A row that has become unreadable stays as it was.
 pub(super) async fn replace(
     operator: &Client,
     list: Blocklist,
-    blocks: BTreeMap<String, DomainBlock>,
+    Contents { blocks, unread }: Contents,
     event: Option<Event>,
 ) -> Result<Changes, ClientError> {
     let rules = operator.domain_rules(None).await?;
@@ -70,7 +71,7 @@ pub(super) async fn replace(
 
     let mut changes = Changes::default();
     let mut ops = Vec::new();
-    let domains = listed.len();
+    let mut domains = listed.len();
     for mut rule in listed {
         let earlier = before.remove(&rule.domain);
         let held_follows = follows.get(&rule.domain).copied();
@@ -84,6 +85,7 @@ pub(super) async fn replace(
         changes.changed += usize::from(earlier.as_ref().is_some_and(|earlier| earlier.rule != row.rule));
         ops.extend((earlier.as_ref() != Some(&row)).then(|| write(&row, Value::of(&row))));
     }
+    domains += before.extract_if(.., |domain, _| unread.contains(domain)).count();
     changes.removed = before.len();
     ops.extend(before.values().map(|row| write(row, Value::Off)));
     operator.write_in_batches(ops).await?;

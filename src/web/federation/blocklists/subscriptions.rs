@@ -1,23 +1,22 @@
 //! What admins, operators and the daily refresh do with a subscription.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use url::Url;
 
+use super::contents::Contents;
 use super::rows::{self, Changes};
 use crate::entities::dates::wall_time;
 use crate::outbound::Outbound;
+use gaggle_base::capability;
 use gaggle_base::id::UserId;
 use gaggle_base::topology::{Settings, Topology, is_protected};
-use gaggle_base::{capability, limits};
 use gaggle_client::ClientError;
 use gaggle_client::v2::admin_model::Event;
 use gaggle_client::v2::blocklist::Blocklist;
 use gaggle_client::v2::federation_model::FederationSite;
 use gaggle_client::v2::{Client, Collection, DomainRules, Operation, RecordKey, Value, key_of};
-use gaggle_federation::domain_list::{self, DomainBlock, SkipReason};
 
 /// The most subscriptions, and the longest URL of one.
 const LISTS_MAX: usize = 8;
@@ -68,10 +67,10 @@ impl Blocklists<'_> {
         let now = self.operator.cluster_time();
         let new = Blocklist { url, admin: by, fetched: now, domains: 0, failure: None, subscribed: now };
         let list = known.into_iter().find(|list| list.key == new.key()).map_or(new, |list| list.value);
-        let blocks =
+        let contents =
             self.download(&list).await?.map_err(|why| invalid(format!("the list is not subscribed: {why}")))?;
         let event = is_new.then(|| Event { by, ..Event::new("subscribe_blocklist").detail(list.label()) });
-        Ok((list.key(), rows::replace(&self.operator, list, blocks, event).await?))
+        Ok((list.key(), rows::replace(&self.operator, list, contents, event).await?))
     }
 
     /// Ends a subscription, and with it the blocks that only this list causes.
@@ -94,7 +93,7 @@ impl Blocklists<'_> {
         // It may have been unsubscribed meanwhile.
         let Some(list) = self.find(&list.url).await? else { return Ok(None) };
         match downloaded {
-            Ok(blocks) => rows::replace(&self.operator, list, blocks, None).await.map(Some),
+            Ok(contents) => rows::replace(&self.operator, list, contents, None).await.map(Some),
             Err(why) => {
                 let failure = Some((self.operator.cluster_time(), why.chars().take(FAILURE_CHARS_MAX).collect()));
                 self.operator.put_record(list.key(), &Blocklist { failure, ..list }).await.map(|_| None)
@@ -118,8 +117,8 @@ impl Blocklists<'_> {
         is_protected(url) || (allows_http && url.scheme() == "http")
     }
 
-    /// The rows of a list by domain, without the site's own, or why it is of no use.
-    async fn download(&self, list: &Blocklist) -> Result<Result<BTreeMap<String, DomainBlock>, String>, ClientError> {
+    /// The contents of a list without the site's own domains, or why it is of no use.
+    async fn download(&self, list: &Blocklist) -> Result<Result<Contents, String>, ClientError> {
         let site = self.operator.values::<FederationSite>().await?.pop();
         let urls = site.iter().map(|site| &site.url).chain(&self.topology.web.url);
         let own = urls
@@ -127,10 +126,11 @@ impl Blocklists<'_> {
             .chain(site.iter().filter_map(|site| site.handle_domain.as_deref()));
         let own = Vec::from_iter(own);
 
-        let blocks = self.fetch(list).await.and_then(|text| parse(&text));
-        let others =
-            |blocks: Vec<DomainBlock>| blocks.into_iter().filter(|block| !own.contains(&block.domain.as_str()));
-        Ok(blocks.map(|blocks| others(blocks).map(|block| (block.domain.clone(), block)).collect()))
+        let mut contents = self.fetch(list).await.and_then(|text| Contents::parse(&text));
+        if let Ok(contents) = &mut contents {
+            contents.blocks.retain(|domain, _| !own.contains(&domain.as_str()));
+        }
+        Ok(contents)
     }
 
     async fn fetch(&self, list: &Blocklist) -> Result<String, String> {
@@ -149,28 +149,5 @@ impl Blocklists<'_> {
                 gaggle_base::convert::text::read(&fetched.body[..], LIST_BYTES_MAX).map_err(|error| error.to_string())
             }
         }
-    }
-}
-
-/// The rows of a list. An error page must not pass for a short list, because that would lift the other blocks.
-fn parse(text: &str) -> Result<Vec<DomainBlock>, String> {
-    if text.trim_start().starts_with('<') {
-        return Err("it is a web page: use the URL of the plain file".to_owned());
-    }
-    let mut list = domain_list::parse(text);
-    // One word, such as "Unauthorized.", would be a valid domain.
-    let words = list.blocks.extract_if(.., |block| !block.domain.contains('.')).count();
-    let unreadable =
-        list.skipped.iter().filter(|row| !matches!(row.reason, SkipReason::Obfuscated | SkipReason::Title));
-    match (list.problem(), list.blocks.len()) {
-        (Some(problem), _) => Err(problem),
-        (None, 0) => Err("it is empty".to_owned()),
-        (None, rows) if words + unreadable.count() >= rows => {
-            Err("half of its rows or more are not domains".to_owned())
-        }
-        (None, rows) if rows > limits::DOMAIN_RULES_MAX => {
-            Err(format!("it has {rows} rows, and the limit is {}", limits::DOMAIN_RULES_MAX))
-        }
-        (None, _) => Ok(list.blocks),
     }
 }
