@@ -224,6 +224,15 @@ pub(crate) struct RemotePost {
     pub(crate) parent_uri: Option<String>,
     /// Its hashtags and emoji, as in a document.
     pub(crate) tags: Vec<Json>,
+    pub(crate) rules: Vec<RemoteRule>,
+}
+
+/// Who may interact with a remote post in one way. Each is `public`, `followers`, `following` or the URI of an account.
+pub(crate) struct RemoteRule {
+    /// Its name in a document, such as `canReply`.
+    pub(crate) name: &'static str,
+    pub(crate) automatic: Vec<String>,
+    pub(crate) manual: Vec<String>,
 }
 
 /// A quote that is approved.

@@ -105,16 +105,23 @@ fn login(user: &Row, issuer: Option<&str>) -> (Login, Option<&'static str>) {
     if user.date("two_factor_enabled_at").is_some() {
         login.second_factor = keys::second_factor(&user.string("two_factor_secret"), user.list("two_factor_backups"));
         if login.second_factor.is_none() {
-            let reason = "its second factor cannot be read, so it needs a reset by the staff";
+            let reason = match identity {
+                Some(_) => "its second factor cannot be read, so it can log in only with single sign-on",
+                None => "its second factor cannot be read, so it needs a reset by the staff",
+            };
             return (Login { identity, ..Login::default() }, Some(reason));
         }
     }
-    let is_external = user.has("external_id") && identity.is_none();
-    (
-        login,
-        is_external
-            .then_some("it has used single sign-on, which the configuration lacks, so it needs a password reset"),
-    )
+
+    let narrowing = match (issuer, user.has("external_id")) {
+        (None, true) => Some("it has used single sign-on, which the configuration lacks, so it needs a password reset"),
+        // GoToSocial can link by the e-mail address, which Gaggle never does.
+        (Some(_), false) if user.has("id") => {
+            Some("it is not linked to single sign-on, so it must log in with its password and link itself in Settings")
+        }
+        (None | Some(_), _) => None,
+    };
+    (login, narrowing)
 }
 
 fn member(row: &Row, issuer: Option<&str>) -> Converted {

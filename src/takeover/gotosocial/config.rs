@@ -66,7 +66,8 @@ impl Config {
             (!names.is_empty()).then(|| format!("{new} {names:?}"))
         };
         let names = [("oidc-allowed-groups", "sso.allowed_groups"), ("oidc-admin-groups", "sso.admin_groups")];
-        names.into_iter().filter_map(groups).chain(["sso.only true".to_owned()]).collect()
+        let only = "sso.only true once every member is linked".to_owned();
+        names.into_iter().filter_map(groups).chain([only]).collect()
     }
 
     /// The file may also nest a setting under the first word of its name.

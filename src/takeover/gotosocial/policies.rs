@@ -1,6 +1,6 @@
 //! Converts interaction policies. Gaggle limits only replies and quotes, and has no manual approval.
 
-use crate::items::{Act, Item, Target};
+use crate::items::{Act, Item, RemoteRule, Target};
 use crate::source::row::Row;
 use gaggle_client::v2::{Collection, QuotePolicy, ReplyDefaults, ReplyPolicy, Value, Visibility};
 
@@ -42,6 +42,17 @@ impl Limits {
         }
         limits
     }
+}
+
+/// The rules of a remote post. They stay whole, because its own server applies them.
+pub(super) fn remote_rules(post: &Row) -> Vec<RemoteRule> {
+    let policy = post.object("interaction_policy");
+    let convert = |(stored, name)| {
+        let rule = Some(policy.json(stored)).filter(serde_json::Value::is_object).map(Row::of)?;
+        Some(RemoteRule { name, automatic: rule.list("Always"), manual: rule.list("WithApproval") })
+    };
+    let names = [("CanLike", "canLike"), ("CanReply", "canReply"), ("CanAnnounce", "canAnnounce")];
+    names.into_iter().filter_map(convert).collect()
 }
 
 /// The items for the defaults in the settings of an account.

@@ -1,7 +1,7 @@
 //! Converts posts, and what accounts have done to them.
 
 use super::media;
-use super::policies::Limits;
+use super::policies::{self, Limits};
 use crate::items::{Act, Item, Media, Poll, Post, RemotePost, Target, Version};
 use crate::source::database::Database;
 use crate::source::row::{Converted, Fault, Row};
@@ -245,8 +245,13 @@ fn post(row: &Row) -> Converted {
 
     let hashtags = row.each("hashtags", "name");
     let tags = hashtags.iter().map(|name| documents::hashtag(name)).chain(media::emoji_tags(row)).collect();
-    let remote =
-        RemotePost { uri: row.required("uri")?, url: row.text("url"), parent_uri: row.text("in_reply_to_uri"), tags };
+    let remote = RemotePost {
+        uri: row.required("uri")?,
+        url: row.text("url"),
+        parent_uri: row.text("in_reply_to_uri"),
+        tags,
+        rules: policies::remote_rules(row),
+    };
     let pinned = row.date("pinned_at").or_else(|| row.first("pins")?.date("created_at"));
     let pin = pinned.map(|at| Act::of(&by, Collection::Pin, Target::Post(id.clone())).at(Some(at)));
     let post = Post {

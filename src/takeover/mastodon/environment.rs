@@ -107,6 +107,11 @@ impl Environment {
         self.get("LIMITED_FEDERATION_MODE").or(self.get("WHITELIST_MODE")) == Some("true")
     }
 
+    /// Whether visitors can read nothing.
+    pub(super) fn is_private(&self) -> bool {
+        self.is_allow_list() || self.is_on("DISALLOW_UNAUTHENTICATED_API_ACCESS")
+    }
+
     /// The URI of a local account, which its row lacks.
     pub(super) fn actor_uri(&self, account: &Row) -> Result<String, Fault> {
         let id = account.required("id")?;

@@ -31,7 +31,7 @@ pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Lo
     let subject = account.rows("identities").into_iter().find(|one| one.string("provider") == "openid_connect");
     let subject = subject.and_then(|one| one.text("uid"));
     let identity = environment.issuer().zip(subject).map(|(issuer, subject)| sso::identity(issuer, &subject));
-    // A password that the old server did not accept would let a leaver in again.
+    // A password for which the old server offered no form would let a leaver in again.
     let password =
         user.text("encrypted_password").filter(|_| identity.is_none() || !environment.is_on("OMNIAUTH_ONLY"));
     let mut login = Login { email: user.text("email"), password, second_factor: None, identity };
@@ -40,7 +40,10 @@ pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Lo
         let secret = environment.secrets.decrypt(user, "otp_secret").filter(|_| user.flag("otp_required_for_login"));
         login.second_factor = secret.and_then(|secret| keys::second_factor(&secret, user.list("otp_backup_codes")));
         if login.second_factor.is_none() {
-            let reason = "its second factor cannot be taken, so it needs a reset by the staff";
+            let reason = match identity {
+                Some(_) => "its second factor cannot be taken, so it can log in only with single sign-on",
+                None => "its second factor cannot be taken, so it needs a reset by the staff",
+            };
             return (Login { identity, ..Login::default() }, Some(reason));
         }
     }

@@ -64,7 +64,6 @@ pub(super) fn attachment(row: &Row) -> Result<Media, Fault> {
         Kind::Unknown => ("application/octet-stream", None),
     };
     original.content_type = row.text("file_content_type").unwrap_or_else(|| usual_type.to_owned());
-    original.served_at.extend(row.text("shortcode").map(|code| format!("/media/{code}")));
     let preview = file(row, "media_attachments/thumbnails", "thumbnail", "original").or(small);
 
     let focus = meta.object("focus");

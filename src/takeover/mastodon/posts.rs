@@ -1,12 +1,13 @@
 //! Converts posts, and what accounts have done to them.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::accounts::default_visibility;
 use super::environment::Environment;
 use super::forks::{self, Fork};
 use super::{media, ostatus};
-use crate::items::{Act, Item, Media, Poll, Post, Quote, RemotePost, Target, Version};
+use crate::items::{Act, Item, Media, Poll, Post, Quote, RemotePost, RemoteRule, Target, Version};
 use crate::source::row::{Converted, Fault, Row};
 use crate::source::schema::Schema;
 use crate::source::table::{Table, Turn};
@@ -216,6 +217,27 @@ fn quote(environment: &Environment, row: &Row, quote: &Row) -> Result<Option<Quo
     Ok(quote.text("quoted_status_id").filter(|_| is_accepted).map(|post| Quote { post, stamp }))
 }
 
+/// The rule of a remote post for quotes. The lower half of the bits has those who must ask.
+fn remote_quote_rule(row: &Row) -> Option<RemoteRule> {
+    let bits = row.number::<u64>("quote_approval_policy")?;
+    let groups = |bits: u64| {
+        let all = [(2, "public"), (4, "followers"), (8, "following")];
+        all.into_iter().filter(|(bit, _)| bits & bit > 0).map(|(_, name)| name.to_owned()).collect()
+    };
+    Some(RemoteRule { name: "canQuote", automatic: groups(bits >> 16), manual: groups(bits) })
+}
+
+/// Keeps the addresses below `/media`. Anybody can guess those, since the oldest shortcodes are serial numbers too, and the
+/// cluster serves a file to whoever has its address. So they are only for posts that everybody may read.
+fn add_short_links(attached: &mut [Media], post: &Row) {
+    let rows = post.rows("media");
+    for media in attached {
+        let shortcode = rows.iter().find(|row| row.text("id") == media.id).and_then(|row| row.text("shortcode"));
+        let names = BTreeSet::from_iter(media.id.iter().chain(&shortcode));
+        media.original.served_at.extend(names.into_iter().map(|name| format!("/media/{name}")));
+    }
+}
+
 fn post(environment: &Environment, row: &Row) -> Converted {
     let id = row.required("id")?;
     let by = row.required("account_id")?;
@@ -239,11 +261,9 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     let mentions = row.rows("mentions").into_iter().filter(|one| visibility.is_restricted() || !one.flag("silent"));
     let recipients = mentions.filter_map(|mention| mention.text("account_id")).collect();
     let is_local_only = is_local && forks::is_local_only(row);
-    // Anybody can guess such an address, and the cluster serves a file to whoever has one.
-    if let Some(last) = versions.last_mut().filter(|_| !visibility.is_restricted() && !is_local_only) {
-        for media in &mut last.media {
-            media.original.served_at.extend(media.id.as_ref().map(|id| format!("/media/{id}")));
-        }
+    let is_open = !visibility.is_restricted() && !is_local_only && !environment.is_private();
+    if let Some(last) = versions.last_mut().filter(|_| is_open) {
+        add_short_links(&mut last.media, row);
     }
 
     let hashtags = row.each("hashtags", "name");
@@ -252,7 +272,8 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     let remote = if is_local {
         None
     } else {
-        Some(RemotePost { uri: ostatus::post_uri(row)?, url: row.text("url"), parent_uri, tags })
+        let rules = Vec::from_iter(remote_quote_rule(row));
+        Some(RemotePost { uri: ostatus::post_uri(row)?, url: row.text("url"), parent_uri, tags, rules })
     };
     let pin = row.first("pins").map(|pin| Act::of(&by, Collection::Pin, Target::Post(id.clone())).at(pin.created()));
     let post = Post {

@@ -132,13 +132,12 @@ async fn site(
     narrowings.extend(lost_settings(environment, &stored));
     let is_allow_list = environment.is_allow_list();
     let signs = environment.get("AUTHORIZED_FETCH").unwrap_or(stored("authorized_fetch")) == "true";
-    let is_private = environment.is_on("DISALLOW_UNAUTHENTICATED_API_ACCESS");
     let handle_domain = environment.get("LOCAL_DOMAIN").map(str::to_lowercase);
     let handle_domain = handle_domain.filter(|domain| !environment.url.ends_with(&format!("://{domain}")));
 
     let settings = [
         Some(("people.registration", registration)),
-        Some(("people.public", if is_private || is_allow_list { "false" } else { "true" })),
+        Some(("people.public", if environment.is_private() { "false" } else { "true" })),
         (signs || is_allow_list).then_some(("federation.signed_fetches", "true")),
         is_allow_list.then_some(("federation.allow_list", "true")),
         handle_domain.as_deref().map(|domain| ("federation.handle_domain", domain)),

@@ -135,7 +135,9 @@ impl<'a> Planner<'a> {
     }
 
     fn prefix(&self, table: &Table) -> Prefix {
-        Prefix(digest(format!("{} {} {}", self.writer.constants(), table.what, table.name).as_bytes()))
+        // No other setting affects a plan. Admins close registration shortly before the last pass, which must stay short.
+        let is_public = self.source.site.settings.iter().find(|(key, _)| *key == "people.public");
+        Prefix(digest(format!("{} {is_public:?} {} {}", self.writer.constants(), table.what, table.name).as_bytes()))
     }
 
     /// For each row, its memo if it has the same checksum.

@@ -4,14 +4,14 @@ use serde_json::{Value as Json, json};
 
 use super::plan::{Plan, name_of};
 use super::state::{Relations, Skip};
-use crate::items::{Media, Post, RemotePost, Version};
+use crate::items::{Media, Post, RemotePost, RemoteRule, Version};
 use gaggle_base::id::{PublicKey, UserId};
 use gaggle_base::time::{Hlc, Wall};
 use gaggle_client::v2::federation_model::RemoteDraft;
 use gaggle_client::v2::former::Alias;
 use gaggle_client::v2::remote::{ENDLESS_POLL_SECONDS, Federated, RemoteActor};
 use gaggle_client::v2::{Collection, NewPost, Operation, Poll, PostId, RecordKey, Value, Visibility};
-use gaggle_federation::Document;
+use gaggle_federation::{Document, PUBLIC};
 use gaggle_protocol::model::activity_id::Purpose;
 use gaggle_web::entities::dates::wall_time;
 use gaggle_web::federation::drafts::{self, Reception, References, Via};
@@ -29,13 +29,27 @@ fn attachment(media: &Media) -> Json {
     })
 }
 
+/// The `interactionPolicy` of a post.
+fn policy(author: &RemoteActor, rules: &[RemoteRule]) -> Json {
+    let uri = |name: &String| match name.as_str() {
+        "public" => Some(PUBLIC.to_owned()),
+        "followers" => author.followers.clone(),
+        "following" => Some(format!("{}/following", author.uri)),
+        other => other.contains("://").then(|| other.to_owned()),
+    };
+    let uris = |names: &[String]| Json::from_iter(names.iter().filter_map(uri));
+    let rule =
+        |rule: &RemoteRule| json!({"automaticApproval": uris(&rule.automatic), "manualApproval": uris(&rule.manual)});
+    rules.iter().map(|one| (one.name, rule(one))).collect()
+}
+
 /// The document of a post. It addresses nobody, because the former server has decided on the audience.
-fn document(author: &str, post: &Post, remote: &RemotePost, version: &Version) -> Json {
+fn document(author: &RemoteActor, post: &Post, remote: &RemotePost, version: &Version) -> Json {
     let mut note = json!({
         "type": "Note",
         "id": remote.uri,
         "url": remote.url,
-        "attributedTo": author,
+        "attributedTo": author.uri,
         "inReplyTo": remote.parent_uri,
         "published": wall_time(post.created),
         "updated": (version.at > post.created).then(|| wall_time(version.at)),
@@ -44,6 +58,7 @@ fn document(author: &str, post: &Post, remote: &RemotePost, version: &Version) -
         "sensitive": version.is_sensitive,
         "language": {"identifier": version.language},
         "tag": remote.tags,
+        "interactionPolicy": policy(author, &remote.rules),
         "attachment": Vec::from_iter(version.media.iter().map(attachment)),
     });
     if let Some(poll) = &post.poll {
@@ -66,7 +81,7 @@ pub(super) fn write(
     with: &Relations,
 ) -> Result<(PostId, Option<Poll>), Skip> {
     let version = post.versions.last().ok_or("it has no text")?;
-    let parsed = gaggle_federation::parse(document(&author.uri, post, remote, version).to_string().as_bytes());
+    let parsed = gaggle_federation::parse(document(author, post, remote, version).to_string().as_bytes());
     let Document::Object(note) = parsed.map_err(|error| Skip::Omitted(error.to_string()))? else {
         return Err("it is no post".into());
     };
@@ -75,7 +90,7 @@ pub(super) fn write(
     let known =
         References { parent: with.parent.clone(), quote: with.quote.clone(), accounts: with.recipients.clone() };
     let (draft, parts) = drafts::of(&reception, &note, known, Via::Fetch).map_err(|_| "it is too large")?;
-    let RemoteDraft { post: stored, text, mut presentation, poll, .. } = draft;
+    let RemoteDraft { post: stored, text, mut presentation, poll, state, .. } = draft;
 
     let id = PostId { author: UserId::of(key), request: Purpose::Activity.id(stored.key) };
     let alias = Alias::Post.key(&post.id);
@@ -106,6 +121,9 @@ pub(super) fn write(
     plan.require();
     if let Some((.., tally)) = &poll {
         plan.set(Some(*key), (Collection::RemoteTally, RecordKey::Post(id.clone())), Value::of(tally), None);
+    }
+    if let Some((state, _)) = state.filter(|(state, _)| !state.rules.is_empty()) {
+        plan.set(Some(*key), (Collection::RemoteState, RecordKey::Post(id.clone())), Value::of(&state), None);
     }
     Ok((id, stored_poll))
 }

@@ -18,6 +18,10 @@ fn changes(scene: &Scene, name: &str) -> String {
     list(&scene.app(name), "notifications").iter().filter_map(|one| one["changes"].as_str()).collect()
 }
 
+fn has_password(scene: &Scene, name: &str) -> bool {
+    Browser::at(&scene.site.gateway()).log_in(name, PASSWORD, "").status == 200
+}
+
 /// Sets single sign-on up, and logs a user of the provider in.
 async fn log_in(scene: &Scene, provider: &Provider, user: &str) -> Visitor {
     let settings = [("sso.issuer", provider.issuer()), ("sso.client_id", "gaggle"), ("sso.client_secret", "-")];
@@ -36,15 +40,16 @@ async fn the_choices_at_a_gotosocial_stay() {
     let scene = Scene::start().await;
     let provider = Provider::start().await;
     let (mut known, database) = block_in_place(|| gotosocial::write(&scene));
-    let [first, formatted, ann, bob, subscription] = [1, 2, 11, 12, 60].map(id);
+    let [first, formatted, remote, ann, bob, subscription] = [1, 2, 5, 11, 12, 60].map(id);
     let limit = json!({"CanReply": {"Always": ["author", "following"], "WithApproval": ["public"]}, "CanAnnounce": {}});
     let default = json!({"CanReply": {"Always": ["author", "mentioned"]}});
     let rows = format!(
         "{TO_0_21}; {TO_0_22};
          UPDATE statuses SET interaction_policy = '{limit}' WHERE id = '{first}';
+         UPDATE statuses SET interaction_policy = '{default}' WHERE id = '{remote}';
          UPDATE statuses SET text = '**bold**', content = '<p><strong>bold</strong></p>' WHERE id = '{formatted}';
          INSERT INTO account_settings (account_id, enable_rss, interaction_policy_public) VALUES ('{ann}', 0, '{default}'), ('{bob}', 1, NULL);
-         UPDATE users SET external_id = 'B-1' WHERE id = '{bob}';
+         UPDATE users SET external_id = 'B-1', two_factor_enabled_at = NULL WHERE id = '{bob}';
          UPDATE users SET admin = 1 WHERE id = '{ann}'; UPDATE tokens SET scope = 'read write admin' WHERE id = '{ann}';
          INSERT INTO domain_permission_subscriptions (id, permission_type, as_draft, remove_retracted, uri, created_by_account_id, successfully_fetched_at)
          VALUES ('{subscription}', 1, 0, 1, 'https://lists.test/a.csv', '{ann}', datetime());
@@ -85,6 +90,11 @@ async fn the_choices_at_a_gotosocial_stay() {
         let told = changes(&scene, "ann");
         assert!(told.contains("can no longer reply") && told.contains("limits on likes and boosts end"), "{told}");
         assert_eq!(changes(&scene, "bob"), "");
+        assert!(told.contains("not linked to single sign-on"), "{told}");
+        assert_eq!(["ann", "bob"].map(|name| has_password(&scene, name)), [true, false]);
+        let reply = json!({"status": "no", "in_reply_to_id": remote}).to_string();
+        let (status, error) = bob.ask("POST", "/api/v1/statuses", &reply);
+        assert_eq!(status, 403, "{error}");
         assert!(scene.exceptions().contains(r#"sso.allowed_groups "staff, Guests", sso.only true"#));
 
         let rule = |block: &Value| {
@@ -107,7 +117,7 @@ async fn the_choices_at_a_mastodon_stay() {
     let scene = Scene::start().await;
     let provider = Provider::start().await;
     let known = mastodon::write(&scene, &postgres).await;
-    let [first, ann, bob] = [1, 11, 12].map(known.id);
+    let [first, remote, ann, bob] = [1, 5, 11, 12].map(known.id);
     let relay = scene.peer.url("inbox");
     let rows = format!(
         "INSERT INTO user_roles (id, permissions) VALUES (1, 1); UPDATE users SET role_id = 1 WHERE id = 12;
@@ -120,19 +130,24 @@ async fn the_choices_at_a_mastodon_stay() {
          INSERT INTO account_moderation_notes (id, account_id, target_account_id, content) VALUES (1, {bob}, {ann}, repeat('n', 600));
          INSERT INTO relays (id, inbox_url, state) VALUES (1, '{relay}', 2), (2, 'https://idle.test/inbox', 0);
          INSERT INTO identities (id, user_id, provider, uid) VALUES (1, 11, 'openid_connect', 'A-1');
-         UPDATE users SET encrypted_password = '' WHERE id IN (11, 13);
+         UPDATE users SET encrypted_password = '' WHERE id = 13;
+         UPDATE statuses SET quote_approval_policy = 4 << 16 | 2 WHERE id = {remote};
          INSERT INTO tags (id, name, usable) VALUES (1, 'banned', false)"
     );
     postgres.client().await.batch_execute(&rows).await.unwrap();
     let path = scene.site.path("env");
     let environment = std::fs::read_to_string(&path).unwrap();
-    std::fs::write(&path, format!("{environment}\nOIDC_ENABLED=true\nOIDC_ISSUER={}", provider.issuer())).unwrap();
+    let sso = format!("OMNIAUTH_ONLY=true\nOIDC_ENABLED=true\nOIDC_ISSUER={}", provider.issuer());
+    std::fs::write(&path, format!("{environment}\n{sso}")).unwrap();
     scene.take_over_with(&known, &["--ahead"]).await.json();
     scene.finish(&known).await;
 
     block_in_place(|| {
         let [member, admin] = ["ann", "bob"].map(|name| scene.app(name));
         assert_eq!(member.ask("GET", &format!("/api/v1/statuses/{first}"), "").0, 200);
+        assert!(!has_password(&scene, "ann"));
+        let quotes = &member.get(&format!("/api/v1/statuses/{remote}"))["quote_approval"];
+        assert_eq!([&quotes["automatic"], &quotes["manual"]], [&json!(["followers"]), &json!(["public"])]);
 
         assert_eq!(each(&admin.get(&format!("/api/gaggle/admin/accounts/{ann}/warnings")), "/text"), ["Be kind"]);
         let log = admin.get(&format!("/api/gaggle/admin/log?account_id={ann}"));

@@ -138,3 +138,22 @@ async fn what_a_mastodon_has_restricted_or_kept_for_its_staff_stays() {
         }
     });
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL"]
+async fn a_mastodon_that_was_closed_between_two_passes_has_no_address_to_guess() {
+    let Some(postgres) = Postgres::start().await else { return skip("this machine has no PostgreSQL") };
+    let scene = Scene::start().await;
+    let known = mastodon::write(&scene, &postgres).await;
+    scene.take_over_with(&known, &["--ahead"]).await.json();
+
+    let path = scene.site.path("env");
+    let environment = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, format!("{environment}\nDISALLOW_UNAUTHENTICATED_API_ACCESS=true")).unwrap();
+    scene.take_over(&known).await.json();
+    block_in_place(|| {
+        until(200, || scene.status());
+        let found = |path: &str| Browser::at(&scene.site.gateway()).get(path).status;
+        assert_eq!([&known.picture, "/media/31"].map(found), [200, 404]);
+    });
+}

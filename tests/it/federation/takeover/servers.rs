@@ -160,6 +160,7 @@ async fn an_old_mastodon_loses_no_message_result_or_link() {
          INSERT INTO accounts (id, username, suspended_at) VALUES ({gone}, 'gone', now());
          UPDATE accounts SET suspended_at = now() WHERE id = {cat}; INSERT INTO account_deletion_requests (id, account_id) VALUES (1, {cat});
          INSERT INTO media_attachments (id, status_id, type, file_file_name, file_content_type) VALUES (33, {private}, 0, 'Köln.gif', 'image/gif');
+         UPDATE media_attachments SET shortcode = 'code' || id;
          INSERT INTO settings (id, var, value) VALUES (2, 'site_extended_description', '--- <h2>Our club</h2>')"
     );
     postgres.client().await.batch_execute(&changes).await.unwrap();
@@ -187,7 +188,9 @@ async fn an_old_mastodon_loses_no_message_result_or_link() {
             (format!("/web/@ann/{first}"), 303),
             (format!("/web/accounts/{ann}"), 303),
             ("/media/31".to_owned(), 200),
-            // That of a followers-only post could be guessed.
+            ("/media/code31".to_owned(), 200),
+            // Those of a followers-only post could be guessed.
+            ("/media/code33".to_owned(), 404),
             ("/media/33".to_owned(), 404),
             (format!("/files/{folder}/original/K%C3%B6ln.gif"), 200),
             (format!("/system/{folder}/small/K%C3%B6ln.png"), 200),
