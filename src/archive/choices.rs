@@ -5,6 +5,7 @@ use serde_json::json;
 use super::old_profile::Choices;
 use super::profile::IMPORTED;
 use super::report::{Error, Report};
+use gaggle_base::capability;
 use gaggle_client::v2::{
     Action, Client, Collection, Operation, Preferences, Profile, ProfileUpdate, RecordKey, ReplyDefaults, Value, reads,
 };
@@ -36,6 +37,9 @@ impl Choices {
         if self.quote_policy > preferences.quote_policy.unwrap_or_default() {
             update.preferences.push(json!({"quote_policy": self.quote_policy}).to_string());
             parts.push("who can quote");
+        }
+        if self.members_only == Some(true) || self.feed == Some(false) {
+            client.require(capability::NARROW_DEFAULTS).await?;
         }
         if self.members_only == Some(true) && preferences.members_only != Some(true) {
             update.preferences.push(json!({"members_only": true}).to_string());
