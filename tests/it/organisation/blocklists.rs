@@ -82,7 +82,7 @@ async fn an_own_rule_wins_and_only_a_good_fetch_lifts_a_block() {
     wait_for_alarm(&site, Some("cannot be fetched")).await;
 
     let readable = "a.example,suspend\nb.example,suspend";
-    for damaged in ["\nC.example,silenced", "\n*.example,silence", ",,,\"open quote\nc.example,silence"] {
+    for damaged in ["\nC.example,silenced", "\n*.example,silence", ",,,\"open quote\n*.c.example,silence"] {
         one.set(200, &format!("{readable}{damaged}\n"));
         assert_eq!(site.gaggle(&["federation", "refresh"], b"").await.status, Some(0));
         assert_eq!(blocks(&mut ann), all, "{damaged}");

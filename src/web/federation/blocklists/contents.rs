@@ -50,9 +50,12 @@ impl Contents {
 impl Unread {
     fn of(text: &str, skipped: &[domain_list::Skipped]) -> Self {
         // After a quotation mark that is not closed, the following rows are read as one comment.
-        let first_cells = text.lines().filter_map(|line| line.split([',', ';', '\t', '|']).next());
-        let cells = skipped.iter().map(|row| row.domain.as_str()).chain(first_cells);
-        let named = BTreeSet::from_iter(cells.map(|cell| cell.trim().to_ascii_lowercase()));
+        let first_domains = text
+            .lines()
+            .filter(|line| !line.starts_with('#'))
+            .filter_map(|line| line.split([',', ';', '\t', '|']).find(|cell| cell.contains('.')));
+        let cells = skipped.iter().map(|row| row.domain.as_str()).chain(first_domains);
+        let named = BTreeSet::from_iter(cells.map(|cell| cell.trim_matches([' ', '"']).to_ascii_lowercase()));
         let obfuscated =
             named.iter().filter(|name| name.contains('*')).take(limits::DOMAIN_RULES_MAX).cloned().collect();
         Self { named, obfuscated }
@@ -63,6 +66,7 @@ impl Unread {
             pattern.len() == domain.len()
                 && pattern.bytes().zip(domain.bytes()).all(|(shown, real)| shown == real || shown == b'*')
         };
-        self.named.contains(domain) || self.obfuscated.iter().any(hides)
+        let is_named = ["", ".", "*."].iter().any(|wildcard| self.named.contains(&format!("{wildcard}{domain}")));
+        is_named || self.obfuscated.iter().any(hides)
     }
 }
