@@ -217,9 +217,10 @@ fn quote(environment: &Environment, row: &Row, quote: &Row) -> Result<Option<Quo
     Ok(quote.text("quoted_status_id").filter(|_| is_accepted).map(|post| Quote { post, stamp }))
 }
 
-/// The rule of a remote post for quotes. The lower half of the bits has those who must ask.
+/// The rule of a remote post for quotes. The lower half of the bits has those who must ask. Without any bit, Mastodon
+/// cannot tell an author who allows nobody from a server that has no such rules.
 fn remote_quote_rule(row: &Row) -> Option<RemoteRule> {
-    let bits = row.number::<u64>("quote_approval_policy")?;
+    let bits = row.number::<u64>("quote_approval_policy").filter(|bits| *bits > 0)?;
     let groups = |bits: u64| {
         let all = [(2, "public"), (4, "followers"), (8, "following")];
         all.into_iter().filter(|(bit, _)| bits & bit > 0).map(|(_, name)| name.to_owned()).collect()

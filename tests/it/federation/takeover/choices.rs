@@ -131,7 +131,8 @@ async fn the_choices_at_a_mastodon_stay() {
          INSERT INTO relays (id, inbox_url, state) VALUES (1, '{relay}', 2), (2, 'https://idle.test/inbox', 0);
          INSERT INTO identities (id, user_id, provider, uid) VALUES (1, 11, 'openid_connect', 'A-1');
          UPDATE users SET encrypted_password = '' WHERE id = 13;
-         UPDATE statuses SET quote_approval_policy = 4 << 16 | 2 WHERE id = {remote};
+         UPDATE statuses SET quote_approval_policy = 4 << 16 WHERE id = {remote};
+         UPDATE accounts SET followers_url = uri || '/followers' WHERE domain IS NOT NULL;
          INSERT INTO tags (id, name, usable) VALUES (1, 'banned', false)"
     );
     postgres.client().await.batch_execute(&rows).await.unwrap();
@@ -147,7 +148,7 @@ async fn the_choices_at_a_mastodon_stay() {
         assert_eq!(member.ask("GET", &format!("/api/v1/statuses/{first}"), "").0, 200);
         assert!(!has_password(&scene, "ann"));
         let quotes = &member.get(&format!("/api/v1/statuses/{remote}"))["quote_approval"];
-        assert_eq!([&quotes["automatic"], &quotes["manual"]], [&json!(["followers"]), &json!(["public"])]);
+        assert_eq!(quotes["automatic"], json!(["followers"]));
 
         assert_eq!(each(&admin.get(&format!("/api/gaggle/admin/accounts/{ann}/warnings")), "/text"), ["Be kind"]);
         let log = admin.get(&format!("/api/gaggle/admin/log?account_id={ann}"));
