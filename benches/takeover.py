@@ -2,8 +2,8 @@
 
     python3 -B benches/takeover.py target/release/gaggle --members 1000 10000 [--kill-after SECONDS]
 
-The last pass runs twice, each time on a copy of the source and the cluster: with the changes mostly among recent rows, and
-spread evenly. It needs PostgreSQL and openssl. Its temporary folder takes about 30 GB for 10,000 members.
+The last pass runs twice, each time on a copy of the source and the cluster: with the changes mostly among recent
+rows, and spread evenly. It needs PostgreSQL and openssl. Its temporary folder takes about 30 GB for 10,000 members.
 """
 
 import argparse
