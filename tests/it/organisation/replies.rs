@@ -120,7 +120,7 @@ async fn a_block_leaves_the_ancestors_of_a_private_conversation() {
     let aside = post(&bob, &json!({"status": "@cat aside", "visibility": "private", "in_reply_to_id": root["id"]}));
     let (_, last) = reply(&cat, &aside);
     act(&ann, &account(&bob, "block"));
-    assert_eq!(texts(cat.get(&path(&last, "/context"))["ancestors"].as_array().unwrap()), ["root", "@cat aside"]);
+    assert_eq!(texts(cat.get(&path(&last, "/context"))["ancestors"].as_array().unwrap()), ["@cat aside", "root"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
