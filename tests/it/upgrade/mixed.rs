@@ -203,7 +203,9 @@ fn check_further_queries_count(ann: &App, gateway: &str) {
     });
 }
 
+/// The key is a UUIDv7, as in the web UI. With any other, a primary of the release stores a secret under a new id.
 fn check_password_retry(gateway: &str) {
+    let key = uuid::Uuid::now_v7().to_string();
     let mut cat = Browser::at(gateway);
     cat.sign_up("cat", json!({})).ok();
     let agent: ureq::Agent = direct::agent().build().into();
@@ -211,7 +213,7 @@ fn check_password_retry(gateway: &str) {
     for attempt in 0..2 {
         let request = agent.post(format!("http://{gateway}/api/gaggle/password")).header("cookie", &cat.cookie);
         let request = request.header("sec-fetch-site", "same-origin").content_type("application/json");
-        let response = request.header("idempotency-key", "3f2b8c1e-7d4a-4e6b-9a5c-1b2d3e4f5a6b").send(&change).unwrap();
+        let response = request.header("idempotency-key", &key).send(&change).unwrap();
         assert_eq!(response.status(), 200, "attempt {attempt}");
     }
 }
