@@ -7,8 +7,7 @@
 //! The ids, also those of new lists, filters, uploads and invites, are a hash of the key, the access token, the method,
 //! the URL and the body. The key of a new post stands alone. No response is stored: the handler runs again. The retry
 //! of a delete reads the post from the log, and gets it without content if more than 10,000 entries lie between the
-//! post and its delete. Old secrets must leave the store, so the retry of a secret's write stores it again, unless its
-//! key is a UUIDv7.
+//! post and its delete.
 
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
