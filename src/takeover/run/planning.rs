@@ -82,7 +82,11 @@ fn needs_of(rows: &[Converted]) -> Needs<'_> {
 
 /// Without memos, every row will be planned.
 fn detail(outlet: &mut impl Outlet) -> Detail {
-    if outlet.journal().is_some_and(|journal| journal.has_memos()) { Detail::Checksum } else { Detail::Columns }
+    match outlet.journal() {
+        Some(journal) if journal.has_memos() => Detail::Checksum,
+        Some(_) => Detail::Both,
+        None => Detail::Columns,
+    }
 }
 
 impl<'a> Planner<'a> {

@@ -3,6 +3,7 @@
 use super::planning::items_of;
 use crate::media::Media;
 use crate::needs::Needs;
+use crate::source::checksums::Detail;
 use crate::source::table::Source;
 use gaggle_ops::error::Error;
 use gaggle_ops::reporter::Reporter;
@@ -42,16 +43,16 @@ pub(super) async fn read(source: &Source, media: &Media, reporter: &dyn Reporter
     let mut count = 0;
     let mut check = MediaCheck::default();
     for table in source.tables() {
-        let mut cursor = source.database.cursor(&table.sql()).await?;
+        let mut listing = source.list(table, Detail::Columns).await?;
         loop {
             reporter.progress(&format!("checked {count} rows: {}", table.what));
-            let rows = source.complete(table, cursor.page().await?).await?;
+            let rows = listing.page().await?;
             if rows.is_empty() {
                 break;
             }
             count += rows.len();
 
-            for row in rows {
+            for row in rows.into_iter().filter_map(|listed| listed.row) {
                 let items = items_of(table, &row)?.unwrap_or_default();
                 for file in Needs::of(&items).files {
                     if !check.has_a_file {

@@ -25,13 +25,15 @@ const BRIEF_PAGES: usize = 10;
 pub(crate) enum Detail {
     /// A row may come without its columns.
     Checksum,
+    /// Nothing will be remembered, so no checksum is computed.
     Columns,
+    Both,
 }
 
 /// A row as a listing names it.
 pub(crate) struct Listed {
     pub(crate) id: String,
-    /// Zero unless its table is tracked.
+    /// Zero unless its table is tracked, and the listing has checksums.
     pub(crate) checksum: i64,
     /// With its parts, unless the listing is brief.
     pub(crate) row: Option<Row>,
@@ -48,14 +50,14 @@ pub(crate) struct Listing<'a> {
     source: &'a Source,
     table: &'a Table,
     cursor: Cursor<'a>,
-    is_brief: bool,
+    detail: Detail,
 }
 
 impl Listing<'_> {
     /// The next rows. There are none at the end.
     pub(crate) async fn page(&mut self) -> Result<Vec<Listed>, Error> {
-        if !self.is_brief {
-            return self.source.whole(self.table, self.cursor.page().await?).await;
+        if self.detail != Detail::Checksum {
+            return self.source.whole(self.table, self.cursor.page().await?, self.detail).await;
         }
         let mut listed = Vec::new();
         for _ in 0..BRIEF_PAGES {
@@ -66,63 +68,69 @@ impl Listing<'_> {
 }
 
 impl Source {
-    fn hashes(&self, table: &Table) -> bool {
-        table.is_tracked && self.database.is_postgres()
+    /// What a listing of a table says, if this is wanted.
+    fn detail(&self, table: &Table, wanted: Detail) -> Detail {
+        match wanted {
+            _ if !table.is_tracked => Detail::Columns,
+            Detail::Checksum if !self.database.is_postgres() => Detail::Both,
+            Detail::Checksum | Detail::Columns | Detail::Both => wanted,
+        }
     }
 
     /// A query for rows of a table or of one of its parts, with their hashes if the database computes those.
-    pub(super) fn with_checksum(&self, table: &Table, sql: &str) -> String {
-        if self.hashes(table) { format!("SELECT t.*, {HASH} FROM ({sql}) t") } else { sql.to_owned() }
+    pub(super) fn with_checksum(&self, sql: &str, detail: Detail) -> String {
+        let is_hashed = detail == Detail::Both && self.database.is_postgres();
+        if is_hashed { format!("SELECT t.*, {HASH} FROM ({sql}) t") } else { sql.to_owned() }
     }
 
-    /// The query that lists a table, and whether it returns only checksums.
-    fn listing_query(&self, table: &Table, detail: Detail) -> (String, bool) {
-        let is_brief = detail == Detail::Checksum && self.hashes(table);
-        let sql = if is_brief { self.checksums_query(table) } else { self.with_checksum(table, &table.sql()) };
-        (sql, is_brief)
+    fn listing_query(&self, table: &Table, detail: Detail) -> String {
+        if detail == Detail::Checksum { self.checksums_query(table) } else { self.with_checksum(&table.sql(), detail) }
     }
 
     /// Lists a table.
-    pub(crate) async fn list<'a>(&'a self, table: &'a Table, detail: Detail) -> Result<Listing<'a>, Error> {
-        let (sql, is_brief) = self.listing_query(table, detail);
-        Ok(Listing { source: self, table, cursor: self.database.cursor(&sql).await?, is_brief })
+    pub(crate) async fn list<'a>(&'a self, table: &'a Table, wanted: Detail) -> Result<Listing<'a>, Error> {
+        let detail = self.detail(table, wanted);
+        let cursor = self.database.cursor(&self.listing_query(table, detail)).await?;
+        Ok(Listing { source: self, table, cursor, detail })
     }
 
     /// Lists those of some accounts that are remote, in the same way.
-    pub(crate) async fn list_remote(&self, ids: &[&str], detail: Detail) -> Result<Vec<Listed>, Error> {
+    pub(crate) async fn list_remote(&self, ids: &[&str], wanted: Detail) -> Result<Vec<Listed>, Error> {
         let table = &self.remote_accounts;
-        let (sql, is_brief) = self.listing_query(table, detail);
-        let Some(sql) = for_ids(&sql, ids.iter().copied()) else { return Ok(Vec::new()) };
+        let detail = self.detail(table, wanted);
+        let Some(sql) = for_ids(&self.listing_query(table, detail), ids.iter().copied()) else { return Ok(Vec::new()) };
         let rows = self.database.rows(&sql).await?;
-        if is_brief { Ok(rows.iter().map(Listed::brief).collect()) } else { self.whole(table, rows).await }
+        if detail == Detail::Checksum {
+            return Ok(rows.iter().map(Listed::brief).collect());
+        }
+        self.whole(table, rows, detail).await
     }
 
     /// Reads some rows of one listing, if that was brief. A row that has vanished meanwhile is left out.
     pub(crate) async fn read(&self, table: &Table, listed: Vec<Listed>) -> Result<Vec<Listed>, Error> {
         let unread = listed.iter().filter(|one| one.row.is_none()).map(|one| one.id.as_str());
-        let sql = self.with_checksum(table, &table.rows_where("t.id IN ({ids}) ORDER BY t.id"));
+        let sql = self.with_checksum(&table.rows_where("t.id IN ({ids}) ORDER BY t.id"), Detail::Both);
         match for_ids(&sql, unread) {
-            Some(sql) => self.whole(table, self.database.rows(&sql).await?).await,
+            Some(sql) => self.whole(table, self.database.rows(&sql).await?, Detail::Both).await,
             None => Ok(listed),
         }
     }
 
-    async fn whole(&self, table: &Table, rows: Vec<Row>) -> Result<Vec<Listed>, Error> {
-        let listed = |row: Row| Listed { id: row.string("id"), checksum: self.checksum(table, &row), row: Some(row) };
-        Ok(self.complete(table, rows).await?.into_iter().map(listed).collect())
+    async fn whole(&self, table: &Table, rows: Vec<Row>, detail: Detail) -> Result<Vec<Listed>, Error> {
+        let checksum = |row: &Row| if detail == Detail::Both { self.checksum(table, row) } else { 0 };
+        let listed = |row: Row| Listed { id: row.string("id"), checksum: checksum(&row), row: Some(row) };
+        Ok(self.complete(table, rows, detail).await?.into_iter().map(listed).collect())
     }
 
     /// The checksum of a row that has its parts.
     fn checksum(&self, table: &Table, row: &Row) -> i64 {
-        if self.hashes(table) {
+        if self.database.is_postgres() {
             let parts = table.parts.iter().filter_map(|part| row.0.get(part.name)?.as_array()).flatten();
             let hashes = parts.map(|one| one.get("checksum")).chain([row.0.get("checksum")]);
             let sum: i128 = hashes.filter_map(|hash| hash?.as_i64()).map(i128::from).sum();
             i64::try_from(sum % i128::from(MODULUS)).unwrap_or_default()
-        } else if table.is_tracked {
-            crate::memo::digest(&serde_json::to_vec(&row.0).unwrap_or_default())
         } else {
-            0
+            crate::memo::digest(&serde_json::to_vec(&row.0).unwrap_or_default())
         }
     }
 

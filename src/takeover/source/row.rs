@@ -1,5 +1,7 @@
 //! One row of either database, as JSON. A column that an older version lacks is read as null.
 
+use std::borrow::Cow;
+
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -133,8 +135,12 @@ impl Row {
         Self::of(self.json(column))
     }
 
-    fn array(&self, column: &str) -> Vec<Json> {
-        if let Json::Array(all) = self.json(column) { all } else { Vec::new() }
+    fn array(&self, column: &str) -> Cow<'_, [Json]> {
+        match self.0.get(column) {
+            Some(Json::Array(all)) => all.into(),
+            Some(Json::String(text)) => serde_json::from_str::<Vec<Json>>(text).unwrap_or_default().into(),
+            Some(_) | None => Cow::default(),
+        }
     }
 
     /// An array of texts or numbers. A null in it is an empty text.
@@ -144,17 +150,17 @@ impl Row {
 
     /// An array of objects, or the rows of a [`Part`](super::table::Part).
     pub(crate) fn rows(&self, column: &str) -> Vec<Self> {
-        self.array(column).into_iter().map(Self::of).collect()
+        self.array(column).iter().cloned().map(Self::of).collect()
     }
 
     /// The first of those.
     pub(crate) fn first(&self, column: &str) -> Option<Self> {
-        self.rows(column).into_iter().next()
+        self.array(column).first().cloned().map(Self::of)
     }
 
     /// One column of each of those.
     pub(crate) fn each(&self, part: &str, column: &str) -> Vec<String> {
-        self.rows(part).iter().filter_map(|row| row.text(column)).collect()
+        self.array(part).iter().filter_map(|row| text_of(row.get(column)?)).collect()
     }
 
     /// The ids in a column that has one or an array of them. `part.column` names that column in each row of a part.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 
+use super::checksums::Detail;
 use super::database::Database;
 use super::row::{Converted, Fault, Row};
 use super::schema::Schema;
@@ -95,7 +96,7 @@ impl Table {
     }
 
     /// The query for its rows, in their order.
-    pub(crate) fn sql(&self) -> String {
+    pub(super) fn sql(&self) -> String {
         self.query.clone().unwrap_or_else(|| format!("{} ORDER BY t.id", self.unordered()))
     }
 
@@ -167,12 +168,12 @@ impl Source {
     }
 
     /// Adds their parts to some rows of a table.
-    pub(crate) async fn complete(&self, table: &Table, mut rows: Vec<Row>) -> Result<Vec<Row>, Error> {
+    pub(super) async fn complete(&self, table: &Table, mut rows: Vec<Row>, detail: Detail) -> Result<Vec<Row>, Error> {
         for part in table.parts.iter().filter(|part| self.schema.has(part.table)) {
             let ids = Vec::from_iter(rows.iter().map(|row| row.ids(part.from)));
             let mut found = BTreeMap::<String, Vec<Json>>::new();
-            if let Some(sql) = for_ids(&self.with_checksum(table, &part.sql), ids.iter().flatten().map(String::as_str))
-            {
+            let sql = self.with_checksum(&part.sql, detail);
+            if let Some(sql) = for_ids(&sql, ids.iter().flatten().map(String::as_str)) {
                 for row in self.database.rows(&sql).await? {
                     found.entry(row.string("link")).or_default().push(row.0.into());
                 }
