@@ -196,12 +196,23 @@ fn poll(row: &Row) -> Poll {
     }
 }
 
-/// Who may quote a post without asking. That is the upper half of the bits.
+/// The groups that may quote a post without asking, and those that must ask. Each has half of the bits, if any is set.
+fn quoting_groups(row: &Row) -> Option<[Vec<String>; 2]> {
+    let bits = row.number::<u64>("quote_approval_policy").filter(|bits| *bits > 0)?;
+    let groups = |bits: u64| {
+        let all = [(2, "public"), (4, "followers"), (8, "following")];
+        all.into_iter().filter(|(bit, _)| bits & bit > 0).map(|(_, name)| name.to_owned()).collect()
+    };
+    Some([bits >> 16, bits].map(groups))
+}
+
+/// The widest group that may quote a post without asking.
 fn quote_policy(row: &Row) -> QuotePolicy {
-    match row.number::<u64>("quote_approval_policy").unwrap_or(0) >> 16 {
-        bits if bits & 2 > 0 => QuotePolicy::Public,
-        bits if bits & 4 > 0 => QuotePolicy::Followers,
-        _ => QuotePolicy::Nobody,
+    let [automatic, _] = quoting_groups(row).unwrap_or_default();
+    match automatic.first().map(String::as_str) {
+        Some("public") => QuotePolicy::Public,
+        Some("followers") => QuotePolicy::Followers,
+        Some(_) | None => QuotePolicy::Nobody,
     }
 }
 
@@ -217,22 +228,17 @@ fn quote(environment: &Environment, row: &Row, quote: &Row) -> Result<Option<Quo
     Ok(quote.text("quoted_status_id").filter(|_| is_accepted).map(|post| Quote { post, stamp }))
 }
 
-/// The rule of a remote post for quotes. The lower half of the bits has those who must ask. Without any bit, Mastodon
-/// cannot tell an author who allows nobody from a server that has no such rules.
+/// The rule of a remote post for quotes. Without any bit, Mastodon cannot tell an author who allows nobody from a server
+/// that has no such rules.
 fn remote_quote_rule(row: &Row) -> Option<RemoteRule> {
-    let bits = row.number::<u64>("quote_approval_policy").filter(|bits| *bits > 0)?;
-    let groups = |bits: u64| {
-        let all = [(2, "public"), (4, "followers"), (8, "following")];
-        all.into_iter().filter(|(bit, _)| bits & bit > 0).map(|(_, name)| name.to_owned()).collect()
-    };
-    Some(RemoteRule { name: "canQuote", automatic: groups(bits >> 16), manual: groups(bits) })
+    quoting_groups(row).map(|[automatic, manual]| RemoteRule { name: "canQuote", automatic, manual })
 }
 
 /// Keeps the addresses below `/media`. Anybody can guess those, since the oldest shortcodes are serial numbers too, and the
 /// cluster serves a file to whoever has its address. So they are only for posts that everybody may read.
-fn add_short_links(attached: &mut [Media], post: &Row) {
+fn add_short_links(versions: &mut [Version], post: &Row) {
     let rows = post.rows("media");
-    for media in attached {
+    for media in versions.iter_mut().flat_map(|version| &mut version.media) {
         let shortcode = rows.iter().find(|row| row.text("id") == media.id).and_then(|row| row.text("shortcode"));
         let names = BTreeSet::from_iter(media.id.iter().chain(&shortcode));
         media.original.served_at.extend(names.into_iter().map(|name| format!("/media/{name}")));
@@ -263,8 +269,8 @@ fn post(environment: &Environment, row: &Row) -> Converted {
     let recipients = mentions.filter_map(|mention| mention.text("account_id")).collect();
     let is_local_only = is_local && forks::is_local_only(row);
     let is_open = !visibility.is_restricted() && !is_local_only && !environment.is_private();
-    if let Some(last) = versions.last_mut().filter(|_| is_open) {
-        add_short_links(&mut last.media, row);
+    if is_open {
+        add_short_links(&mut versions, row);
     }
 
     let hashtags = row.each("hashtags", "name");

@@ -160,12 +160,15 @@ async fn an_old_mastodon_loses_no_message_result_or_link() {
          INSERT INTO accounts (id, username, suspended_at) VALUES ({gone}, 'gone', now());
          UPDATE accounts SET suspended_at = now() WHERE id = {cat}; INSERT INTO account_deletion_requests (id, account_id) VALUES (1, {cat});
          INSERT INTO media_attachments (id, status_id, type, file_file_name, file_content_type) VALUES (33, {private}, 0, 'Köln.gif', 'image/gif');
+         INSERT INTO media_attachments (id, status_id, type, file_file_name, file_content_type) VALUES (34, {first}, 0, 'old.png', 'image/png');
+         UPDATE status_edits SET ordered_media_attachment_ids = '{{31, 34}}' WHERE id = 1;
+         UPDATE statuses SET ordered_media_attachment_ids = '{{31}}' WHERE id = {first};
          UPDATE media_attachments SET shortcode = 'code' || id;
          INSERT INTO settings (id, var, value) VALUES (2, 'site_extended_description', '--- <h2>Our club</h2>')"
     );
     postgres.client().await.batch_execute(&changes).await.unwrap();
-    for file in ["original/Köln.gif", "small/Köln.png"] {
-        scene.add_picture(&format!("media_attachments/files/000/000/033/{file}"));
+    for file in ["033/original/Köln.gif", "033/small/Köln.png", "034/original/old.png", "034/small/old.png"] {
+        scene.add_picture(&format!("media_attachments/files/000/000/{file}"));
     }
     scene.finish(&known).await;
 
@@ -189,6 +192,8 @@ async fn an_old_mastodon_loses_no_message_result_or_link() {
             (format!("/web/accounts/{ann}"), 303),
             ("/media/31".to_owned(), 200),
             ("/media/code31".to_owned(), 200),
+            // Only an earlier version of the post has this one.
+            ("/media/code34".to_owned(), 200),
             // Those of a followers-only post could be guessed.
             ("/media/code33".to_owned(), 404),
             ("/media/33".to_owned(), 404),
