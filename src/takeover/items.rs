@@ -115,6 +115,17 @@ pub(crate) struct Login {
     pub(crate) identity: Option<UserId>,
 }
 
+impl Login {
+    /// What stays if its second factor cannot be taken, and what the member is told.
+    pub(crate) fn without_second_factor(self) -> (Self, Option<&'static str>) {
+        let reason = match self.identity {
+            Some(_) => "its second factor cannot be taken, so it can log in only with single sign-on",
+            None => "its second factor cannot be taken, so it needs a reset by the staff",
+        };
+        (Self { identity: self.identity, ..Self::default() }, Some(reason))
+    }
+}
+
 pub(crate) struct Profile {
     pub(crate) display_name: String,
     pub(crate) bio: String,

@@ -105,11 +105,7 @@ fn login(user: &Row, issuer: Option<&str>) -> (Login, Option<&'static str>) {
     if user.date("two_factor_enabled_at").is_some() {
         login.second_factor = keys::second_factor(&user.string("two_factor_secret"), user.list("two_factor_backups"));
         if login.second_factor.is_none() {
-            let reason = match identity {
-                Some(_) => "its second factor cannot be read, so it can log in only with single sign-on",
-                None => "its second factor cannot be read, so it needs a reset by the staff",
-            };
-            return (Login { identity, ..Login::default() }, Some(reason));
+            return login.without_second_factor();
         }
     }
 

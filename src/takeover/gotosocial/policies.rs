@@ -4,6 +4,11 @@ use crate::items::{Act, Item, RemoteRule, Target};
 use crate::source::row::Row;
 use gaggle_client::v2::{Collection, QuotePolicy, ReplyDefaults, ReplyPolicy, Value, Visibility};
 
+/// One rule of a policy, unless it is null.
+fn rule(policy: &Row, name: &str) -> Option<Row> {
+    Some(policy.json(name)).filter(serde_json::Value::is_object).map(Row::of)
+}
+
 /// What stays of one policy.
 #[derive(Default)]
 pub(super) struct Limits {
@@ -17,7 +22,7 @@ impl Limits {
     /// The limits in a column, for a post with this visibility. A rule that is null limits nobody, but an empty one everybody.
     pub(super) fn of(row: &Row, column: &str, visibility: Visibility) -> Self {
         let policy = row.object(column);
-        let rule = |name| Some(policy.json(name)).filter(serde_json::Value::is_object).map(Row::of);
+        let rule = |name| rule(&policy, name);
         let mut limits = Self::default();
         if visibility == Visibility::Direct {
             return limits;
@@ -48,7 +53,7 @@ impl Limits {
 pub(super) fn remote_rules(post: &Row) -> Vec<RemoteRule> {
     let policy = post.object("interaction_policy");
     let convert = |(stored, name)| {
-        let rule = Some(policy.json(stored)).filter(serde_json::Value::is_object).map(Row::of)?;
+        let rule = rule(&policy, stored)?;
         Some(RemoteRule { name, automatic: rule.list("Always"), manual: rule.list("WithApproval") })
     };
     let names = [("CanLike", "canLike"), ("CanReply", "canReply"), ("CanAnnounce", "canAnnounce")];

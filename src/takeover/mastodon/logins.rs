@@ -40,11 +40,7 @@ pub(super) fn login(environment: &Environment, account: &Row, user: &Row) -> (Lo
         let secret = environment.secrets.decrypt(user, "otp_secret").filter(|_| user.flag("otp_required_for_login"));
         login.second_factor = secret.and_then(|secret| keys::second_factor(&secret, user.list("otp_backup_codes")));
         if login.second_factor.is_none() {
-            let reason = match identity {
-                Some(_) => "its second factor cannot be taken, so it can log in only with single sign-on",
-                None => "its second factor cannot be taken, so it needs a reset by the staff",
-            };
-            return (Login { identity, ..Login::default() }, Some(reason));
+            return login.without_second_factor();
         }
     }
 

@@ -116,7 +116,10 @@ impl Writer {
         if member.application.is_some() {
             plan.narrow("once it is approved, it logs in with its name until it has confirmed its address again");
             if login.identity.is_some() {
-                plan.narrow("it is not linked to its single sign-on, which would skip the approval, so it may need a password reset");
+                plan.narrow(
+                    "it is not linked to its single sign-on, which would skip the approval, \
+                     so it may need a password reset",
+                );
             }
             return Ok(());
         }
