@@ -6,7 +6,10 @@
 //! PostgreSQL also sends a hash with each row of a table or a part that is read, and their sum is the same checksum. So the one that
 //! a pass remembers is that of the data that it has planned, even while the server is running.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+
+use serde_json::Value as Json;
 
 use super::database::Cursor;
 use super::row::Row;
@@ -78,7 +81,7 @@ impl Source {
     }
 
     /// A query for rows of a table or of one of its parts, with their hashes if the database computes those.
-    pub(super) fn with_checksum(&self, sql: &str, detail: Detail) -> String {
+    fn with_checksum(&self, sql: &str, detail: Detail) -> String {
         let is_hashed = detail == Detail::Both && self.database.is_postgres();
         if is_hashed { format!("SELECT t.*, {HASH} FROM ({sql}) t") } else { sql.to_owned() }
     }
@@ -122,6 +125,26 @@ impl Source {
         Ok(self.complete(table, rows, detail).await?.into_iter().map(listed).collect())
     }
 
+    /// Adds their parts to some rows of a table.
+    async fn complete(&self, table: &Table, mut rows: Vec<Row>, detail: Detail) -> Result<Vec<Row>, Error> {
+        for part in table.parts.iter().filter(|part| self.schema.has(part.table)) {
+            let ids = Vec::from_iter(rows.iter().map(|row| row.ids(part.from)));
+            let mut found = BTreeMap::<String, Vec<Json>>::new();
+            let sql = self.with_checksum(&part.sql, detail);
+            if let Some(sql) = for_ids(&sql, ids.iter().flatten().map(String::as_str)) {
+                for row in self.database.rows(&sql).await? {
+                    found.entry(row.string("link")).or_default().push(row.0.into());
+                }
+            }
+
+            for (row, ids) in rows.iter_mut().zip(ids) {
+                let own = ids.iter().filter_map(|id| found.get(id)).flatten().cloned();
+                row.0.insert(part.name.to_owned(), own.collect());
+            }
+        }
+        Ok(rows)
+    }
+
     /// The checksum of a row that has its parts.
     fn checksum(&self, table: &Table, row: &Row) -> i64 {
         if self.database.is_postgres() {
@@ -142,7 +165,7 @@ impl Source {
         let kept = |start: Option<&str>, name: &str| {
             let columns = table.parts.iter().map(Part::start).filter(|(of, _)| *of == start);
             let columns = columns.map(|(_, column)| column).filter(|column| self.schema.has_column(name, column));
-            let distinct = std::collections::BTreeSet::from_iter(columns.chain([start.map_or("id", |_| "link")]));
+            let distinct = BTreeSet::from_iter(columns.chain([start.map_or("id", |_| "link")]));
             Vec::from_iter(distinct).join(", ")
         };
         let mut sql = format!(

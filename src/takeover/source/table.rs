@@ -1,15 +1,11 @@
 //! The queries of a reader, each with the function that converts its rows.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use serde_json::Value as Json;
-
-use super::checksums::Detail;
 use super::database::Database;
 use super::row::{Converted, Fault, Row};
 use super::schema::Schema;
 use crate::items::Site;
-use gaggle_ops::error::Error;
 
 /// A former server that can be read.
 pub struct Source {
@@ -165,25 +161,5 @@ impl Source {
     /// The tables that the database has.
     pub(crate) fn tables(&self) -> impl Iterator<Item = &Table> {
         self.tables.iter().filter(|table| self.schema.has(table.name))
-    }
-
-    /// Adds their parts to some rows of a table.
-    pub(super) async fn complete(&self, table: &Table, mut rows: Vec<Row>, detail: Detail) -> Result<Vec<Row>, Error> {
-        for part in table.parts.iter().filter(|part| self.schema.has(part.table)) {
-            let ids = Vec::from_iter(rows.iter().map(|row| row.ids(part.from)));
-            let mut found = BTreeMap::<String, Vec<Json>>::new();
-            let sql = self.with_checksum(&part.sql, detail);
-            if let Some(sql) = for_ids(&sql, ids.iter().flatten().map(String::as_str)) {
-                for row in self.database.rows(&sql).await? {
-                    found.entry(row.string("link")).or_default().push(row.0.into());
-                }
-            }
-
-            for (row, ids) in rows.iter_mut().zip(ids) {
-                let own = ids.iter().filter_map(|id| found.get(id)).flatten().cloned();
-                row.0.insert(part.name.to_owned(), own.collect());
-            }
-        }
-        Ok(rows)
     }
 }
