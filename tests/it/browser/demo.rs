@@ -110,7 +110,7 @@ fn check_partition(page: &Page, gateway: &str) {
 }
 
 #[test]
-#[ignore = "needs Chromium"]
+#[ignore = "slow: takes over a minute, and needs Chromium"]
 fn the_demo_measures_each_fault_and_its_page_outlives_its_host() {
     let Some(driver) = Driver::start() else { return };
     let folder = tempfile::tempdir().unwrap();

@@ -131,13 +131,13 @@ async fn spend_a_day(size: [u32; 2]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Chromium"]
+#[ignore = "slow: takes over a minute, and needs Chromium"]
 async fn a_member_spends_a_day_on_a_phone() {
     spend_a_day(PHONE).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Chromium"]
+#[ignore = "slow: takes over a minute, and needs Chromium"]
 async fn a_member_spends_a_day_on_a_desktop() {
     spend_a_day(DESKTOP).await;
 }

@@ -266,7 +266,7 @@ fn check_dead_server(ann: &Page, bob: &App) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Chromium"]
+#[ignore = "slow: takes over a minute, and needs Chromium"]
 async fn a_user_finds_follows_and_answers_a_user_of_another_site() {
     let Some(driver) = Driver::start() else { return };
     let (here, mut there) = tokio::join!(site(""), site(""));

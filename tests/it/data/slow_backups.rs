@@ -84,7 +84,7 @@ async fn back_up_slowly(free_mib: u64, needed_mib: u64) -> Option<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs to mount a file system"]
+#[ignore = "slow: takes over a minute, and needs to mount a file system"]
 async fn a_slow_bucket_gets_its_backup_and_uploads_continue() {
     let Some(events) = back_up_slowly(290, FOR_UPLOADS).await else { return };
     assert!(!events.contains("ran short of space"), "{events}");

@@ -215,7 +215,7 @@ fn check_events(ann: &Page, gateway: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs Chromium"]
+#[ignore = "slow: takes over a minute, and needs Chromium"]
 async fn a_member_chats_reads_and_writes() {
     in_browser(|driver, gateway| {
         let ann = Page::register(driver, gateway, "ann", PASSWORD);

@@ -221,7 +221,7 @@ async fn one_host_survives_each_mishap() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs faketime"]
+#[ignore = "slow: takes over a minute, and needs faketime"]
 async fn three_hosts_survive_each_mishap() {
     survive_each_mishap(3).await;
 }
