@@ -72,10 +72,6 @@ enum Action {
 
 impl CliCommand for Backup {
     fn run(self, context: &Context) -> Result<(), Failure> {
-        // During a restore, the host serves nobody.
-        if !matches!(self.action, Action::Restore { .. }) {
-            gaggle_node::machine::run_in_background();
-        }
         on_one_thread(backup(context, self.action))
     }
 }
@@ -146,7 +142,13 @@ async fn save_as(
 
 /// Does the work, and shows its progress.
 async fn run(context: &Context, work: Work, bucket: Option<BucketConfig>) -> Result<BackupContents, Failure> {
-    let working = cancellable(move |cancel| Ok(work.perform(bucket.as_ref(), cancel).map_err(Error::from)?));
+    let working = cancellable(move |cancel| {
+        // During a restore, the host serves nobody.
+        if !matches!(work, Work::Restore(..)) {
+            gaggle_node::machine::run_in_background();
+        }
+        Ok(work.perform(bucket.as_ref(), cancel).map_err(Error::from)?)
+    });
     let contents = tokio::select! {
         contents = working => contents,
         never = show_progress(context) => match never {},

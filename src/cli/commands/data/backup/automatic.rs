@@ -20,6 +20,7 @@ use crate::runner::{cancellable, interruptible};
 use crate::table::table_within;
 use gaggle_base::id::HostId;
 use gaggle_base::topology::BackupTarget;
+use gaggle_node::machine::run_in_background;
 use gaggle_node::runtime::hosts_here;
 use gaggle_ops::backups::scheduler::{POSTPONED, become_child};
 use gaggle_ops::backups::{
@@ -143,6 +144,8 @@ impl Now {
         // The next backup removes the temporary files.
         report_crashes(context, &place, || {})?;
         cancellable(move |cancel| {
+            // Not earlier: on a busy machine the request for the status would time out, and postpone the backup each time.
+            run_in_background();
             let _owner = FolderOwner::assume(&place.folder().join("store"))?;
             self.back_up(output, &file, place.host, &coverage, cancel)
         })
@@ -229,6 +232,7 @@ impl Check {
         let own = self.from.is_none().then(|| context.topology()).transpose()?;
         let source = self.source.open(context, self.from.as_deref(), own.map(|file| file.topology.cluster))?;
         let (backup, damaged) = cancellable(move |cancel| {
+            run_in_background();
             let scratch = tempfile::Builder::new().permissions(PermissionsExt::from_mode(0o700)).tempdir();
             let scratch = scratch.map_err(|error| Failure::failed(error.to_string()).hint("check TMPDIR"))?;
             let fetched = source.fetch(scratch.path(), cancel)?;
