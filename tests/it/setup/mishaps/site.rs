@@ -135,6 +135,8 @@ impl Site {
     pub(super) async fn wait_healthy(&self) {
         self.first().wait_healthy(&HOSTS[..self.machines.len()]).await;
         eventually("the comparisons", async || {
+            // They run at a low priority, and commands without a pause would starve them.
+            tokio::time::sleep(Duration::from_millis(500)).await;
             let status = self.first().gaggle("status").await;
             if status.status == Some(0) && !status.out.contains("_unchecked") { Ok(()) } else { Err(status) }
         })
