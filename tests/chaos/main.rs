@@ -1,7 +1,7 @@
 //! Injects faults into a cluster of real processes while users post and read: partitions, packet loss and delay, full
 //! disks, wrong clocks, and two faults at once.
 //!
-//! Without arguments, each fault is injected once, which is what `.ci/run` does. Arguments select longer runs:
+//! Without arguments, each fault is injected once, which is what `.ci/run --all` does. Arguments select longer runs:
 //!
 //! ```text
 //! cargo test --release --test chaos -- partition --times 50
