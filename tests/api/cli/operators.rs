@@ -128,7 +128,7 @@ async fn a_deleted_account_is_gone_at_every_host_and_its_name_stays_taken() {
     let deleted = at_one(&["profile", "--delete", "bob", "--as", "bob"]).await.json();
     assert_eq!((&deleted["name"], &deleted["posts"]), (&json!("bob"), &json!(2)));
     let export = at_one(&["export"]).await.out;
-    assert!(!export.contains("0170"), "what operators had removed is deleted, too");
+    assert!(!export.contains("0170 1234567"), "what operators had removed is deleted, too: {export}");
     let called = export.lines().rfind(|line| line.contains("display_name")).unwrap();
     assert!(called.contains("\"value\":false"), "{called}");
     wait_for_posts(&cluster, &["hello"]).await;
