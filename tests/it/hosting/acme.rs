@@ -111,7 +111,9 @@ async fn accounts_from_both_sides_of_a_partition_become_one() {
     let value = Value::Typed(vec![0xa1, 0, 0x40]);
     let write = Operation::set(Collection::AcmeIssuer, RecordKey::Id(UserId([1; 16])), value);
     eventually("version 5", async || operator.write(write.clone()).await).await;
-    let is_current = |host: &serde_json::Value| host["entries"] == 1 && host["wire"] == gaggle_engine::wire::VERSION;
+    // A write that was repeated at the other host has two entries.
+    let is_current =
+        |host: &serde_json::Value| host["entries"].as_u64() > Some(0) && host["wire"] == gaggle_engine::wire::VERSION;
     site.wait("B1", "replication", |status| status["hosts"].as_array().unwrap().iter().all(is_current)).await;
     operator.close().await;
     site.running.clear();
