@@ -14,8 +14,6 @@ from network import CLIENT, FLOATING, MACHINES, ROUTER, Network, run, wait_for
 NAME = "social.test"
 URL = f"https://{NAME}"
 USER, PASSWORD = "ann", "correct horse"
-# keepalived gives a new machine its full priority after five good checks, one each second.
-RISE_SECONDS = 6
 
 # unbound knows one zone. It refuses all other names, and its root is a stub that it may not query.
 UNBOUND = f"""server:
@@ -76,7 +74,8 @@ class Cluster:
         self.wait_until_healthy()
         self.resolve(printed)
         if self.way == "floating":
-            wait_for("the floating address to stay", self.address_stays)
+            # Until all of keepalived's checks have passed, the address may move, which resets open connections.
+            time.sleep(10)
         return json.loads(created)["invite"]
 
     def start(self, machine: str) -> None:
@@ -127,12 +126,6 @@ class Cluster:
 
     def wait_until_healthy(self) -> None:
         wait_for("a healthy cluster", lambda: run("a", *self.command("a", "status")))
-
-    def address_stays(self) -> bool:
-        """Whether the floating address has stopped moving. Each move resets the open connections."""
-        before = self.network.holders()
-        time.sleep(RISE_SECONDS)
-        return self.network.holders() == before
 
     def register(self, invite: str) -> None:
         """Registers the user through the form that an invite's link opens."""

@@ -81,8 +81,6 @@ def under_load(cluster: Cluster, what: str, operate: Callable[[], object]) -> li
 
 def check_restarts(cluster: Cluster) -> None:
     cluster.set_up()
-    # Until all of keepalived's checks have passed, the address may move for other reasons.
-    time.sleep(10)
     print("| command | address | failed requests | longest wait, in seconds |\n|---|---|---|---|")
     operations: dict[str, Callable[[], object]] = {
         "restart, on the holder": lambda: cluster.operate(cluster.network.holders()[0], "restart"),
