@@ -114,7 +114,9 @@ async fn accounts_from_both_sides_of_a_partition_become_one() {
     // A write that was repeated at the other host has two entries.
     let is_current =
         |host: &serde_json::Value| host["entries"].as_u64() > Some(0) && host["wire"] == gaggle_engine::wire::VERSION;
-    site.wait("B1", "replication", |status| status["hosts"].as_array().unwrap().iter().all(is_current)).await;
+    let is_replicated =
+        |hosts: &[serde_json::Value]| hosts.iter().all(is_current) && hosts[0]["vector"] == hosts[1]["vector"];
+    site.wait("B1", "replication", |status| is_replicated(status["hosts"].as_array().unwrap())).await;
     operator.close().await;
     site.running.clear();
     site.configure(&pebble.table());
